@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 )
@@ -58,7 +59,7 @@ func TestBatch_EachCallGetsItsOwnResult(t *testing.T) {
 func cutOff(n *Node) {
 	n.Sessions.Mu.Lock()
 	defer n.Sessions.Mu.Unlock()
-	n.Sessions.Distant = true
+	n.Sessions.Lag = time.Hour
 }
 
 func statuses(results []callResult) (all []int) {

@@ -139,7 +139,8 @@ func (c *Config) setDefaults() {
 	c.RequestTimeout = cmp.Or(c.RequestTimeout, defaultRequestTimeout)
 	c.HeaderTimeout = cmp.Or(c.HeaderTimeout, 5*time.Second)
 	c.ReadTimeout = cmp.Or(c.ReadTimeout, 10*time.Second)
-	c.WriteTimeout = cmp.Or(c.WriteTimeout, 15*time.Second)
+	// A slow body or the identity provider may take ten seconds before the work begins.
+	c.WriteTimeout = cmp.Or(c.WriteTimeout, 10*time.Second+max(c.RequestTimeout, defaultRequestTimeout))
 	c.IdleTimeout = cmp.Or(c.IdleTimeout, defaultIdleTimeout)
 	c.MaxConns = cmp.Or(c.MaxConns, defaultMaxConns)
 	c.AccessLog = cmp.Or(c.AccessLog, AccessLogErrors)

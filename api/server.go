@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"runtime/debug"
 	"sync"
+	"time"
 
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/api/forward"
@@ -22,6 +23,10 @@ import (
 // maxHTTP2HeadBytes is the limit that net/http applies to HTTP/2 heads. Its response to a larger head is not a problem
 // document. The limit is therefore higher than httpconn.MaxHeadBytes, so that checkHeadSize can reject most large heads.
 const maxHTTP2HeadBytes = 64 << 10
+
+// http2WriteTimeout closes an HTTP/2 connection whose client has stopped reading. A response's deadline can't do that: it only
+// queues a reset behind the blocked write. The timeout equals the longest pause that a backup's download may make.
+const http2WriteTimeout = 30 * time.Second
 
 // Server is the public HTTP server of one node.
 type Server struct {
@@ -83,7 +88,7 @@ func New(cfg Config, services Services, cluster Cluster) (*Server, error) {
 		IdleTimeout:                  cfg.IdleTimeout,
 		ConnState:                    httpconn.ConnState,
 		MaxHeaderBytes:               maxHTTP2HeadBytes,
-		HTTP2:                        &http.HTTP2Config{MaxConcurrentStreams: 128},
+		HTTP2:                        &http.HTTP2Config{MaxConcurrentStreams: 128, WriteByteTimeout: http2WriteTimeout},
 		ErrorLog:                     slog.NewLogLogger(netHTTPLog{cfg.Logger.Handler()}, slog.LevelWarn),
 	}
 	if cfg.TLS != nil {
@@ -158,6 +163,9 @@ func (s *Server) Shutdown(ctx context.Context) error {
 func (s *Server) serve(w http.ResponseWriter, r *http.Request, staff *auth.Staff) {
 	c := s.calls.Begin(w, r, staff)
 	defer c.End()
+	if _, inBatch := r.Context().(neverWait); inBatch {
+		c.EndWithRequest()
+	}
 	s.metrics.inFlight.Add(1)
 	var endSpan func(Traced)
 	defer func() { s.finishCall(c, endSpan, recover()) }()
@@ -230,6 +238,7 @@ func (s *Server) handle(c *request.Call) error {
 // not come from another origin. It cancels the request's context when the person's login ends, because an event stream would
 // go on.
 func (s *Server) ServeStaff(w http.ResponseWriter, r *http.Request, staff auth.Staff) {
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(s.cfg.WriteTimeout)) // the console doesn't know RequestTimeout
 	s.serve(w, r, &staff)
 }
 

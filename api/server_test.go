@@ -1,6 +1,7 @@
 package api_test
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -123,6 +124,33 @@ func TestResponse_NodeFailureIsNever401(t *testing.T) {
 	if strings.Contains(a.Body, "fire") || !strings.Contains(n.Log.String(), "the disk of node 7 is on fire") || !strings.Contains(n.Log.String(), a.Text("request_id")) {
 		t.Errorf("answered %s, logged %s", a.Body, n.Log.String())
 	}
+}
+
+func TestRequest_FailsOnlyIfNodeIsLate(t *testing.T) {
+	EachProtocol(t, func(c *api.Config) { c.RequestTimeout = 20 * time.Second }, func(t *testing.T, n *Node) {
+		for _, c := range []struct {
+			lag, clientTimeout time.Duration
+			logged             string
+		}{
+			{400 * time.Millisecond, time.Millisecond, `"status":200,.*"duration_ms":400,`},
+			{time.Hour, time.Millisecond, `"status":503,.*"duration_ms":500,`},
+			{2 * time.Second, time.Second, `"status":503,.*"duration_ms":1000,`},
+			{19 * time.Second, time.Minute, `"status":200,.*"duration_ms":19000,`},
+			{time.Hour, time.Minute, `"status":503,.*"duration_ms":20000,`},
+		} {
+			n.Sessions.Mu.Lock()
+			n.Sessions.Lag = c.lag
+			n.Sessions.Mu.Unlock()
+			before := len(n.Log.String())
+			ctx, cancel := context.WithTimeout(t.Context(), c.clientTimeout)
+			err := <-n.Begin(ctx, "GET", "/api/stats/?consistency=strong")
+			cancel()
+			time.Sleep(time.Minute)
+			if log := n.Log.String()[before:]; !regexp.MustCompile(c.logged).MatchString(log) || (err == nil) != (c.clientTimeout == time.Minute) {
+				t.Errorf("%+v: the client got %v, and the node logged %s", c, err, log)
+			}
+		}
+	})
 }
 
 func TestHealth_ReflectsNodeState(t *testing.T) {

@@ -103,7 +103,7 @@ func TestConsole_StreamEndsWithLogin(t *testing.T) {
 		n.Server.ServeStaff(w, r.WithContext(login), SupportAlice)
 	}))
 	t.Cleanup(server.Close)
-	l := (&Node{T: t, Addr: server.Listener.Addr().String()}).Listen("/api/events/?after=100-1", "Accept: text/event-stream")
+	l := (&Node{T: t, URL: server.URL, Client: n.Client}).Listen("/api/events/?after=100-1", "Accept: text/event-stream")
 	for i := range uint64(2) { // after an event, the stream checks whether its caller still has the rights
 		n.Sessions.Say(n.Event(200+i, session.EventRevoked, n.Phone.ID, "u1"))
 		l.Wants(session.EventID{Index: 200 + i, Ordinal: 1}.String(), "revoked")

@@ -102,13 +102,13 @@ func nameForOwner(e *session.Event) (name string, last bool) {
 // stream sends events as Server-Sent Events (HTML Standard, section 9.2). It ends when the client disconnects or reads
 // too slowly, when this node drains or can no longer prove that it is up to date, or when the caller's credentials are no longer good.
 func (s *Server) stream(c *request.Call, want session.Follow, name eventNamer) error {
-	ctx, cancel := c.ContextUntilDrain()
-	defer cancel()
-	from, err := s.services.Events.Follow(ctx, want)
+	from, err := s.services.Events.Follow(c.Ctx, want)
 	if err != nil {
 		return err
 	}
 	defer from.Close()
+	ctx, cancel := c.ContextUntilDrain()
+	defer cancel()
 	c.Streamed = true
 	c.Header()[request.HeaderContentType] = eventStream
 	c.SetHeader("X-Accel-Buffering", "no") // disables buffering in nginx

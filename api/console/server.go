@@ -24,7 +24,8 @@ const (
 	maxHeadBytes   = 32 << 10
 	headTimeout    = 5 * time.Second
 	readTimeout    = 10 * time.Second
-	writeTimeout   = 15 * time.Second // package api extends it for archives and event streams
+	writeTimeout   = 15 * time.Second // package api replaces it on its routes
+	stallTimeout   = 30 * time.Second // of an HTTP/2 connection, whose blocked writes no response's deadline ends
 	idleTimeout    = 2 * time.Minute
 )
 
@@ -80,6 +81,7 @@ func New(cfg Config) (*Server, error) {
 	s.http = http.Server{
 		Handler: s, TLSConfig: cfg.TLS,
 		ReadHeaderTimeout: headTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout,
+		HTTP2:          &http.HTTP2Config{WriteByteTimeout: stallTimeout},
 		MaxHeaderBytes: maxHeadBytes, ErrorLog: slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelDebug),
 	}
 	return s, nil

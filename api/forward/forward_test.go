@@ -2,9 +2,12 @@ package forward_test
 
 import (
 	"bytes"
+	"context"
 	"encoding/base64"
 	"fmt"
 	"maps"
+	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"slices"
 	"strings"
@@ -285,6 +288,23 @@ func TestLogin_SeveralTabsShareOneSession(t *testing.T) {
 	if created := s.Do("GET", "/api/stats/", "", Bearer(s.Service)).Body; len(b.cookies) != 1 || !strings.Contains(created, `"created":1,`) {
 		t.Errorf("cookies %v, stats %s", b.cookies, created)
 	}
+}
+
+func TestLogin_BrowserThatLeavesIsNoError(t *testing.T) {
+	b := newSite(t, nil).browser()
+	callback, _ := b.atProvider(b.send("GET", "/auth/login", navigation...), "ada")
+	left, cancel := context.WithCancel(t.Context())
+	cancel()
+	for target, want := range map[string]int{wikiURL + "/auth/login": 303, callback: 499} {
+		r, w := httptest.NewRequestWithContext(left, "GET", strings.TrimPrefix(target, wikiURL), nil), httptest.NewRecorder()
+		r.Host = "wiki.example"
+		for name, value := range b.cookies {
+			r.AddCookie(&http.Cookie{Name: name, Value: value})
+		}
+		b.Server.Handler().ServeHTTP(w, r)
+		Same(t, want, w.Code)
+	}
+	b.Do("GET", "/api/stats/", "", Bearer(b.Service)).WantMember("sessions", 0.0)
 }
 
 func TestLogin_StaysEndedAfterALogout(t *testing.T) {

@@ -202,7 +202,10 @@ func (s *Server) logIn(c *request.Call, app App, begun *sso.Attempt) error {
 		return err
 	}
 
-	ctx, cancel := context.WithTimeout(c.Request.Context(), s.RequestTimeout) // the provider may have used up the call's time
+	if c.Request.Context().Err() != nil {
+		return request.ErrAbandoned // nobody would get the session's token
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.Request.Context()), s.RequestTimeout) // the provider may have used up the call's time
 	defer cancel()
 	created, err := s.Sessions.Create(ctx, req)
 	if err != nil {

@@ -237,7 +237,7 @@ func TestCallback_AbandonedLoginLeavesNoSession(t *testing.T) {
 
 	b := s.browser()
 	callback, _ := b.atProvider(b.send("GET", "/auth/login"), "ada")
-	s.Addr = ln.Addr().String()
+	s.URL = "http://" + ln.Addr().String()
 	b.send("GET", callback).Want(503)
 	Same(t, 0, len(Must(s.Sessions.List(t.Context(), session.List{UserID: "ada"})).Sessions))
 }

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net"
+	"net/http"
 	"strings"
 	"sync"
 	"testing"
@@ -150,22 +152,55 @@ func TestSnapshot_BrokenDownloadFails(t *testing.T) {
 }
 
 func TestSnapshot_EndsWithClientOrDrain(t *testing.T) {
-	for _, end := range []string{"client", "drain"} {
-		s := &memoryArchives{begun: make(chan struct{})}
-		n := NewNode(t, func(c *api.Config) { c.Archives = s })
-		ctx, cancel := context.WithCancel(t.Context())
-		done := n.Begin(ctx, "GET", "/cluster/snapshot/")
-		<-s.begun
-		if end == "client" {
+	s := &memoryArchives{}
+	EachProtocol(t, func(c *api.Config) { c.Archives = s }, func(t *testing.T, n *Node) {
+		s.begun = make(chan struct{})
+		for _, status := range []string{"499", "503"} {
+			ctx, cancel := context.WithCancel(t.Context())
+			done := n.Begin(ctx, "GET", "/cluster/snapshot/")
+			<-s.begun
+			if status == "499" {
+				cancel()
+			} else {
+				n.Server.Drain()
+			}
+			err := <-done
+			synctest.Wait()
+			if (err != nil) != (status == "499") || !strings.Contains(n.Log.String(), `"status":`+status) {
+				t.Errorf("want %s, got %v and %s", status, err, n.Log.String())
+			}
 			cancel()
-		} else {
-			n.Server.Drain()
 		}
-		if err := <-done; (err != nil) != (end == "client") {
-			t.Errorf("%s: %v", end, err)
-		}
-		cancel()
+	})
+}
+
+// stalledConn stops reading after its first bytes, like a suspended process.
+type stalledConn struct {
+	net.Conn
+	left  int
+	until <-chan struct{}
+}
+
+func (c *stalledConn) Read(p []byte) (int, error) {
+	if c.left < 0 {
+		<-c.until
 	}
+	n, err := c.Conn.Read(p)
+	c.left -= n
+	return n, err
+}
+
+func TestSnapshot_StalledClientIsDisconnected(t *testing.T) {
+	EachProtocol(t, func(c *api.Config) { c.Archives = &memoryArchives{archive: make([]byte, 3<<20)} }, func(t *testing.T, n *Node) {
+		n.Client.Transport.(*Contract).Next.(*http.Transport).DialContext = func(context.Context, string, string) (net.Conn, error) {
+			return &stalledConn{Must(n.Connect()), 100_000, t.Context().Done()}, nil
+		}
+		defer Must(n.DoUnchecked(t.Context(), "GET", "/cluster/snapshot/", nil)).Body.Close()
+		for _, open := range []float64{1, 1, 0} {
+			Same(t, open, n.Gauge("holdfast_http_requests_in_flight"))
+			time.Sleep(29 * time.Second)
+		}
+	})
 }
 
 func TestRestore_AnySizeOnlyForOperators(t *testing.T) {
@@ -202,11 +237,10 @@ func TestRestore_AnySizeOnlyForOperators(t *testing.T) {
 
 // An upload that makes progress may take longer than the timeouts of other requests allow.
 func TestRestore_OutlastsRequestTimeouts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := &memoryArchives{}
-		n := NewNodeInMemory(t, func(c *api.Config) {
-			c.Archives, c.ReadTimeout, c.WriteTimeout, c.RequestTimeout = s, 50*time.Millisecond, 50*time.Millisecond, 50*time.Millisecond
-		})
+	s := &memoryArchives{}
+	EachProtocol(t, func(c *api.Config) {
+		c.Archives, c.ReadTimeout, c.WriteTimeout, c.RequestTimeout = s, 50*time.Millisecond, 50*time.Millisecond, 50*time.Millisecond
+	}, func(t *testing.T, n *Node) {
 		r, w := io.Pipe()
 		go func() {
 			pace := time.NewTicker(60 * time.Millisecond)

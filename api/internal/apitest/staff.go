@@ -37,7 +37,9 @@ func NewStaffNode(t *testing.T) *StaffNode {
 
 // Console returns the node at an address where every request comes from this member of the staff.
 func (n *Node) Console(staff auth.Staff) *Node {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { n.Server.ServeStaff(w, r, staff) }))
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { n.Server.ServeStaff(w, r, staff) }))
+	server.Config.WriteTimeout = time.Nanosecond // ServeStaff must replace it
+	server.Start()
 	n.T.Cleanup(server.Close)
 	return &Node{T: n.T, URL: server.URL, Client: n.Client}
 }

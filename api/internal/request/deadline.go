@@ -9,11 +9,17 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// deadlineContext works like context.WithDeadline, but starts its timer only when a caller waits on it. Most requests are
-// reads that never block, and a timer would add about 5% to their CPU time.
+// patience is how long after its start a request continues although its client has left. A healthy node finishes in that time, so
+// the metrics and the log get the real result. A node that is stuck or overloaded still fails, however early its clients give up.
+// It's below one second, a common timeout of clients, so that an overloaded node does no work for those that have timed out.
+const patience = 500 * time.Millisecond
+
+// deadlineContext works like context.WithTimeout, but starts its timer only when a caller waits on it. Most requests are
+// reads that never block, and a timer would add about 5% to their CPU time. It ignores its parent's end until its patience has passed.
 type deadlineContext struct {
-	parent context.Context
-	at     time.Time
+	parent            context.Context
+	began             *time.Time // a copy would put Call into a larger size class
+	patience, timeout time.Duration
 
 	once    sync.Once
 	started atomic.Bool // the next two fields are set
@@ -23,30 +29,32 @@ type deadlineContext struct {
 
 func (d *deadlineContext) start() context.Context {
 	d.once.Do(func() {
-		d.timed, d.cancel = context.WithDeadline(d.parent, d.at)
-		d.started.Store(true)
+		defer d.started.Store(true)
+		at, left := d.began.Add(d.timeout), d.patience-time.Since(*d.began)
+		if left <= 0 {
+			d.timed, d.cancel = context.WithDeadline(d.parent, at)
+			return
+		}
+		timed, cancel := context.WithDeadline(context.WithoutCancel(d.parent), at)
+		watch := time.AfterFunc(left, func() { context.AfterFunc(d.parent, cancel) })
+		d.timed, d.cancel = timed, func() { watch.Stop(); cancel() }
 	})
 	return d.timed
 }
 
-// stop releases the timer, if there is one.
+// stop releases the timers, if there are any.
 func (d *deadlineContext) stop() {
 	if d.started.Load() {
 		d.cancel()
 	}
 }
 
-func (d *deadlineContext) Deadline() (time.Time, bool) {
-	if earlier, ok := d.parent.Deadline(); ok && earlier.Before(d.at) {
-		return earlier, true
-	}
-	return d.at, true
-}
+func (d *deadlineContext) Deadline() (time.Time, bool) { return d.began.Add(d.timeout), true }
 
 func (d *deadlineContext) Done() <-chan struct{} { return d.start().Done() }
 
 func (d *deadlineContext) Err() error {
-	if !d.started.Load() && d.parent.Err() == nil && time.Until(d.at) > 0 {
+	if !d.started.Load() && d.parent.Err() == nil && time.Since(*d.began) < d.timeout {
 		return nil
 	}
 	return d.start().Err()

@@ -14,13 +14,13 @@ func TestDeadline_EndsLikeATimer(t *testing.T) {
 		want error
 	}{
 		"deadline":  {func(func()) { time.Sleep(time.Second) }, context.DeadlineExceeded},
-		"cancelled": {func(cancel func()) { cancel() }, context.Canceled},
+		"cancelled": {func(cancel func()) { cancel(); time.Sleep(patience) }, context.Canceled},
 	} {
 		for _, waits := range []bool{false, true} {
 			synctest.Test(t, func(t *testing.T) {
 				parent, cancel := context.WithCancel(context.WithValue(t.Context(), key{}, name))
 				defer cancel()
-				d := &deadlineContext{parent: parent, at: time.Now().Add(time.Second)}
+				d := &deadlineContext{parent: parent, began: new(time.Now()), patience: patience, timeout: time.Second}
 				defer d.stop()
 				var ctx context.Context = d
 				if waits {
@@ -28,7 +28,7 @@ func TestDeadline_EndsLikeATimer(t *testing.T) {
 					defer cancel()
 					ctx = child
 				}
-				if at, _ := ctx.Deadline(); ctx.Err() != nil || ctx.Value(key{}) != name || !at.Equal(d.at) || d.started.Load() != waits {
+				if at, _ := ctx.Deadline(); ctx.Err() != nil || ctx.Value(key{}) != name || !at.Equal(d.began.Add(time.Second)) || d.started.Load() != waits {
 					t.Errorf("%s, waiting %v: at first %v, %v, %v, timer %v", name, waits, ctx.Err(), ctx.Value(key{}), at, d.started.Load())
 				}
 				c.end(cancel)

@@ -2,7 +2,6 @@ package request
 
 import (
 	"cmp"
-	"context"
 
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -58,8 +57,8 @@ func (c *Call) AwaitNodes(index session.Index, listAll bool) (fields []byte) {
 // RequestTimeout, because a timeout error would suggest that the sessions have not ended. If it returns an error, the
 // nodes in "missing" may still accept the sessions for a while.
 func (c *Call) AppliedEverywhere(index session.Index) (on, missing []string, err error) {
-	ctx, cancel := context.WithDeadline(c.Request.Context(), c.LastMoment())
-	defer cancel()
+	ctx := &deadlineContext{parent: c.Request.Context(), began: &c.Started, patience: patience, timeout: c.LastMoment().Sub(c.Started)}
+	defer ctx.stop()
 	on, missing, err = c.node.services.Applied(ctx, index.Index)
 	if err != nil {
 		c.Log().Warn("some nodes may still accept the sessions ended by a log out everywhere",

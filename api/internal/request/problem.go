@@ -20,11 +20,22 @@ import (
 
 var problemContent = []string{"application/problem+json"}
 
+// statusAbandoned is what the log and the metrics show if a client has left a call that takes long on a healthy node too, such as
+// a download. The number is nginx's.
+const statusAbandoned = 499
+
+// ErrAbandoned ends a call with statusAbandoned.
+var ErrAbandoned = errors.New("the client has disconnected")
+
 // Fail responds with a problem document (RFC 9457) for an error. An error that is not a session.Error is logged in full and
 // returned without details.
 func (c *Call) Fail(err error) {
 	if c.Status != 0 {
 		c.Log().Error("request failed after the response had started", "error", err, "request_id", c.ID)
+		return
+	}
+	if err == ErrAbandoned || c.Streamed && !c.Route.Writes && c.Request.Context().Err() != nil {
+		c.head(statusAbandoned)
 		return
 	}
 	code, detail := session.CodeInternal, "The request could not be served."

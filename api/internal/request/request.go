@@ -46,7 +46,8 @@ type Config struct {
 	// RequestTimeout limits the work on one request (default 5s).
 	RequestTimeout time.Duration
 	// HeaderTimeout limits the time to receive a request's head (5s), ReadTimeout the time to receive the whole request
-	// (10s), and WriteTimeout the time from the end of the head to the end of the response (15s). Tests use shorter ones.
+	// (10s), and WriteTimeout the time from the end of the head to the end of the response (15s, or 10s more than
+	// RequestTimeout). Tests use shorter ones.
 	HeaderTimeout, ReadTimeout, WriteTimeout time.Duration
 	// RatePerAddress limits requests without a service key, per second and client address; 0 is no limit. An IPv6 /64
 	// network counts as one address. RateBurst requests may arrive at once; 0 means twice the rate.
@@ -137,7 +138,7 @@ func (n *Node) Draining() bool { return n.streams.Err() != nil }
 // call's route, and call End.
 func (n *Node) Begin(w http.ResponseWriter, r *http.Request, staff *auth.Staff) *Call {
 	c := &Call{node: n, w: w, Request: r, Started: time.Now(), ID: newRequestID(), Staff: staff, SentKey: noKey, Caller: caller{Key: noKey}}
-	c.deadline.parent, c.deadline.at = r.Context(), c.Started.Add(n.cfg.RequestTimeout)
+	c.deadline = deadlineContext{parent: r.Context(), began: &c.Started, patience: patience, timeout: n.cfg.RequestTimeout}
 	c.Ctx = &c.deadline
 	if staff != nil {
 		c.Caller = caller{Credential: CredentialKey, Key: new(staff.Credential())}
@@ -145,6 +146,9 @@ func (n *Node) Begin(w http.ResponseWriter, r *http.Request, staff *auth.Staff) 
 	}
 	return c
 }
+
+// EndWithRequest makes the call's context end as soon as the request's does. Call it before anything uses that context.
+func (c *Call) EndWithRequest() { c.deadline.patience = 0 }
 
 // End releases the call's timer and its body.
 func (c *Call) End() {
