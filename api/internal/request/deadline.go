@@ -9,17 +9,20 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// patience is how long after its start a request continues although its client has left. A healthy node finishes in that time, so
-// the metrics and the log get the real result. A node that is stuck or overloaded still fails, however early its clients give up.
-// It's below one second, a common timeout of clients, so that an overloaded node does no work for those that have timed out.
-const patience = 500 * time.Millisecond
+const (
+	// patience is how long after its start a request continues although its client has left. A healthy node finishes in that time,
+	// so the metrics and the log get the real result. A node that is stuck still fails, however early its clients give up.
+	patience = 500 * time.Millisecond
+	// maxAbandoned limits how many such requests continue at once. Otherwise they would keep an overload going.
+	maxAbandoned = 16
+)
 
 // deadlineContext works like context.WithTimeout, but starts its timer only when a caller waits on it. Most requests are
-// reads that never block, and a timer would add about 5% to their CPU time. It ignores its parent's end until its patience has passed.
+// reads that never block, and a timer would add about 5% to their CPU time. It may outlast its parent until its patience has passed.
 type deadlineContext struct {
 	parent            context.Context
-	began             *time.Time // a copy would put Call into a larger size class
-	patience, timeout time.Duration
+	call              *Call
+	patience, timeout time.Duration // since the call's start
 
 	once    sync.Once
 	started atomic.Bool // the next two fields are set
@@ -30,16 +33,30 @@ type deadlineContext struct {
 func (d *deadlineContext) start() context.Context {
 	d.once.Do(func() {
 		defer d.started.Store(true)
-		at, left := d.began.Add(d.timeout), d.patience-time.Since(*d.began)
-		if left <= 0 {
+		at, _ := d.Deadline()
+		if time.Since(d.call.Started) >= d.patience {
 			d.timed, d.cancel = context.WithDeadline(d.parent, at)
 			return
 		}
 		timed, cancel := context.WithDeadline(context.WithoutCancel(d.parent), at)
-		watch := time.AfterFunc(left, func() { context.AfterFunc(d.parent, cancel) })
-		d.timed, d.cancel = timed, func() { watch.Stop(); cancel() }
+		unwatch := context.AfterFunc(d.parent, func() { d.linger(timed); cancel() })
+		d.timed, d.cancel = timed, func() { unwatch(); cancel() }
 	})
 	return d.timed
+}
+
+// linger waits while an abandoned request may continue.
+func (d *deadlineContext) linger(work context.Context) {
+	select {
+	case d.call.node.abandoned <- struct{}{}:
+	default:
+		return
+	}
+	select {
+	case <-work.Done():
+	case <-time.After(d.patience - time.Since(d.call.Started)):
+	}
+	<-d.call.node.abandoned
 }
 
 // stop releases the timers, if there are any.
@@ -49,12 +66,12 @@ func (d *deadlineContext) stop() {
 	}
 }
 
-func (d *deadlineContext) Deadline() (time.Time, bool) { return d.began.Add(d.timeout), true }
+func (d *deadlineContext) Deadline() (time.Time, bool) { return d.call.Started.Add(d.timeout), true }
 
 func (d *deadlineContext) Done() <-chan struct{} { return d.start().Done() }
 
 func (d *deadlineContext) Err() error {
-	if !d.started.Load() && d.parent.Err() == nil && time.Since(*d.began) < d.timeout {
+	if !d.started.Load() && d.parent.Err() == nil && time.Since(d.call.Started) < d.timeout {
 		return nil
 	}
 	return d.start().Err()

@@ -2,6 +2,7 @@ package request
 
 import (
 	"context"
+	"net/http"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,13 +15,13 @@ func TestDeadline_EndsLikeATimer(t *testing.T) {
 		want error
 	}{
 		"deadline":  {func(func()) { time.Sleep(time.Second) }, context.DeadlineExceeded},
-		"cancelled": {func(cancel func()) { cancel(); time.Sleep(patience) }, context.Canceled},
+		"cancelled": {func(cancel func()) { cancel() }, context.Canceled},
 	} {
 		for _, waits := range []bool{false, true} {
 			synctest.Test(t, func(t *testing.T) {
 				parent, cancel := context.WithCancel(context.WithValue(t.Context(), key{}, name))
 				defer cancel()
-				d := &deadlineContext{parent: parent, began: new(time.Now()), patience: patience, timeout: time.Second}
+				d := &deadlineContext{parent: parent, call: &Call{Started: time.Now()}, timeout: time.Second}
 				defer d.stop()
 				var ctx context.Context = d
 				if waits {
@@ -28,7 +29,7 @@ func TestDeadline_EndsLikeATimer(t *testing.T) {
 					defer cancel()
 					ctx = child
 				}
-				if at, _ := ctx.Deadline(); ctx.Err() != nil || ctx.Value(key{}) != name || !at.Equal(d.began.Add(time.Second)) || d.started.Load() != waits {
+				if at, _ := ctx.Deadline(); ctx.Err() != nil || ctx.Value(key{}) != name || !at.Equal(d.call.Started.Add(time.Second)) || d.started.Load() != waits {
 					t.Errorf("%s, waiting %v: at first %v, %v, %v, timer %v", name, waits, ctx.Err(), ctx.Value(key{}), at, d.started.Load())
 				}
 				c.end(cancel)
@@ -40,4 +41,23 @@ func TestDeadline_EndsLikeATimer(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestDeadline_FewAbandonedRequestsContinue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node := NewNode(Config{RequestTimeout: time.Hour}, Services{})
+		left, cancel := context.WithCancel(t.Context())
+		cancel()
+		for range 2 { // the second round needs the places of the first
+			for i := range maxAbandoned + 1 {
+				c := node.Begin(nil, new(http.Request).WithContext(left), nil)
+				c.Ctx.Done()
+				synctest.Wait()
+				if continues := c.Ctx.Err() == nil; continues != (i < maxAbandoned) {
+					t.Errorf("request %d continues: %v", i+1, continues)
+				}
+			}
+			time.Sleep(2 * patience)
+		}
+	})
 }

@@ -57,7 +57,7 @@ func (c *Call) AwaitNodes(index session.Index, listAll bool) (fields []byte) {
 // RequestTimeout, because a timeout error would suggest that the sessions have not ended. If it returns an error, the
 // nodes in "missing" may still accept the sessions for a while.
 func (c *Call) AppliedEverywhere(index session.Index) (on, missing []string, err error) {
-	ctx := &deadlineContext{parent: c.Request.Context(), began: &c.Started, patience: patience, timeout: c.LastMoment().Sub(c.Started)}
+	ctx := &deadlineContext{parent: c.Request.Context(), call: c, patience: patience, timeout: c.LastMoment().Sub(c.Started)}
 	defer ctx.stop()
 	on, missing, err = c.node.services.Applied(ctx, index.Index)
 	if err != nil {

@@ -97,6 +97,7 @@ type Node struct {
 	limits         rateLimits
 	notes          noteLimiter
 	bodies         heldBodies
+	abandoned      chan struct{} // has an element for each request that continues without its client
 	rejectedLogins *rate.Limiter // limits NoteRejectedLogin
 
 	streams    context.Context // ends with Drain, because open event streams would delay the shutdown
@@ -109,6 +110,7 @@ func NewNode(cfg Config, services Services) *Node {
 		cfg: cfg, services: services, nodeHeader: []string{cfg.NodeID}, proxies: cfg.TrustedProxies,
 		cookies: newCookieJar(cfg.Cookie, cfg.InsecureCookies), origins: http.NewCrossOriginProtection(),
 		bodies:         heldBodies{freed: make(chan struct{}, 1)},
+		abandoned:      make(chan struct{}, maxAbandoned),
 		rejectedLogins: rate.NewLimiter(rejectedLoginRate, rejectedLoginBurst),
 		limits: rateLimits{
 			addresses: newLimit(cfg.RatePerAddress, cfg.RateBurst),
@@ -138,7 +140,7 @@ func (n *Node) Draining() bool { return n.streams.Err() != nil }
 // call's route, and call End.
 func (n *Node) Begin(w http.ResponseWriter, r *http.Request, staff *auth.Staff) *Call {
 	c := &Call{node: n, w: w, Request: r, Started: time.Now(), ID: newRequestID(), Staff: staff, SentKey: noKey, Caller: caller{Key: noKey}}
-	c.deadline = deadlineContext{parent: r.Context(), began: &c.Started, patience: patience, timeout: n.cfg.RequestTimeout}
+	c.deadline = deadlineContext{parent: r.Context(), call: c, patience: patience, timeout: n.cfg.RequestTimeout}
 	c.Ctx = &c.deadline
 	if staff != nil {
 		c.Caller = caller{Credential: CredentialKey, Key: new(staff.Credential())}
