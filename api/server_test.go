@@ -3,14 +3,19 @@ package api_test
 import (
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/golang-jwt/jwt/v5"
+
 	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/auth"
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
@@ -231,6 +236,31 @@ func TestMetrics_CountByRoute(t *testing.T) {
 	limited.Do("GET", "/metrics", "").Has(`holdfast_http_rate_limited_total{limit="requests"} 2` + "\n")
 	moved := NewNode(t, func(c *api.Config) { c.MetricsOnAdmin = true })
 	moved.Do("GET", "/metrics", "").WantCode(404, "not_found")
+}
+
+// The alert about errors subtracts this metric, so it must not count the issuer's failures.
+func TestMetrics_CountMadeUpKeyIDsAsRateLimited(t *testing.T) {
+	for keys, want := range map[string]string{`{"keys":[{"kty":"OKP","crv":"Ed25519","kid":"k","x":"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}]}`: "1", "down": "0"} {
+		synctest.Test(t, func(t *testing.T) {
+			logins := Must(auth.OpenLogins(auth.LoginConfig{Issuers: []auth.Issuer{{Issuer: Issuer, Audiences: []string{Audience}, JWKSURL: Issuer}}, Transport: fixedBody(keys)}))
+			defer logins.Close()
+			n := NewNodeInMemory(t, func(c *api.Config) { c.Logins = logins })
+			var last Response
+			for i := range 6 {
+				token := jwt.NewWithClaims(jwt.SigningMethodES256, jwt.MapClaims{"iss": Issuer})
+				token.Header["kid"] = fmt.Sprint(i)
+				last = n.Do("POST", "/api/sessions/create/", "", Bearer(Must(token.SignedString(n.Signer))))
+			}
+			last.WantCode(503, "stale_node").WantHeader("Retry-After", "10")
+			n.Do("GET", "/metrics", "").Has(`holdfast_http_rate_limited_total{limit="key_downloads"} ` + want)
+		})
+	}
+}
+
+type fixedBody string
+
+func (b fixedBody) RoundTrip(r *http.Request) (*http.Response, error) {
+	return &http.Response{StatusCode: 200, Request: r, Body: io.NopCloser(strings.NewReader(string(b)))}, nil
 }
 
 func TestRateLimit_ExemptsServiceKeys(t *testing.T) {

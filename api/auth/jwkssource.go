@@ -2,6 +2,7 @@ package auth
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math"
@@ -26,6 +27,10 @@ const (
 	// maxUnknownKids limits how many such key ids are remembered.
 	maxUnknownKids = 1000
 )
+
+// ErrDownloadLimit comes with session.ErrStaleNode if the node and the issuer work, but tokens with unknown key ids have used up the
+// downloads.
+var ErrDownloadLimit = errors.New("too many downloads of the key set")
 
 // keySource holds the current key set of one issuer. Only one download runs at a time. Downloads run in their own
 // goroutines, because several callers may wait for the same one.
@@ -138,6 +143,9 @@ func (s *keySource) notYet() error {
 	}
 	err := session.ErrStaleNode.With("%s: try again in %.0f s", what, math.Ceil(wait.Seconds()))
 	err.RetryAfter = wait
+	if s.set != nil && s.succeeded == s.started {
+		return errors.Join(err, ErrDownloadLimit)
+	}
 	return err
 }
 

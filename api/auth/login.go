@@ -156,6 +156,9 @@ func (l *Logins) verifyToken(ctx context.Context, text string, types ...string) 
 // verificationError converts an error of the JWT library to a session error. It keeps only details that help the
 // caller.
 func verificationError(err error) error {
+	if errors.Is(err, ErrDownloadLimit) {
+		return err
+	}
 	if own, ok := errors.AsType[*session.Error](err); ok {
 		return own
 	}

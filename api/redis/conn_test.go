@@ -335,6 +335,7 @@ func TestMetrics_CountCommandsConnectionsAndWaits(t *testing.T) {
 		c.do("GET", "k")
 		c.do("INCRBY", "k", "x")
 		c.do("NOTHING")
+		c.do("SLOWLOG", "LEN")
 		s.store.Fail = func(string) error {
 			time.Sleep(time.Second)
 			return nil
@@ -355,7 +356,7 @@ func TestMetrics_CountCommandsConnectionsAndWaits(t *testing.T) {
 		for name, want := range map[string]float64{
 			"holdfast_redis_commands_total get ok": 2, "holdfast_redis_commands_total incrby error": 1,
 			"holdfast_redis_commands_total unknown error": 1, "holdfast_redis_commands_total auth ok": 1,
-			"holdfast_redis_connections": 1, "holdfast_redis_waiting_commands": 1,
+			"holdfast_redis_commands_total probe error": 1, "holdfast_redis_connections": 1, "holdfast_redis_waiting_commands": 1,
 		} {
 			if got[name] != want {
 				t.Errorf("%s is %v, want %v", name, got[name], want)

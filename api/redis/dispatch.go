@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"slices"
 	"strings"
 )
 
@@ -79,11 +80,14 @@ func (c *conn) sendAway() {
 }
 
 // reject responds to a command with an error without executing it. In a transaction, EXEC fails then.
-func (c *conn) reject(text string) {
+func (c *conn) reject(text string) { c.rejectAs(c.srv.unknown, text) }
+
+// rejectAs is reject with the command that the metrics count.
+func (c *conn) rejectAs(counted *command, text string) {
 	if c.queue != nil {
 		c.queue.broken = true
 	}
-	c.add(&step{srv: c.srv, cmd: c.srv.unknown, fault: text})
+	c.add(&step{srv: c.srv, cmd: counted, fault: text})
 }
 
 // rejectUnknown responds to a command that does not exist. Some clients recognise the text and try another command.
@@ -105,7 +109,11 @@ func (c *conn) rejectUnknown(args [][]byte) {
 		}
 		list.WriteString("'" + string(arg[:min(len(arg), quoted-list.Len())]) + "' ")
 	}
-	c.reject("ERR unknown command '" + string(name) + "', with args beginning with: " + list.String())
+	counted := c.srv.unknown
+	if slices.Contains(probes, strings.ToLower(string(name))) {
+		counted = c.srv.probe
+	}
+	c.rejectAs(counted, "ERR unknown command '"+string(name)+"', with args beginning with: "+list.String())
 }
 
 func wrongArity(name string) string {

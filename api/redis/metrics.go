@@ -31,7 +31,7 @@ func (s *Server) registerMetrics() error {
 	for name, cmd := range s.commands {
 		cmd.counts = counts(name)
 	}
-	s.unknown.counts = counts(s.unknown.name)
+	s.unknown.counts, s.probe.counts = counts(s.unknown.name), counts(s.probe.name)
 	s.rejected = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "holdfast_redis_refused_total", Help: "Unsupported Redis commands of authenticated clients, by name, or script, too_large, or other.",
 	}, []string{"command"})

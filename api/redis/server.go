@@ -21,6 +21,7 @@ type Server struct {
 	slack    expirySlack
 	commands map[string]*command
 	unknown  *command // counts the commands that were rejected
+	probe    *command // counts the unknown ones among probes instead
 	scripts  *scripts
 	started  time.Time
 	nodes    atomic.Pointer[nodes]
@@ -46,7 +47,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	cfg.setDefaults()
 	s := &Server{
-		cfg: cfg, slack: expirySlack(cfg.ExpireSlack), commands: commandTable(), unknown: &command{name: "unknown"}, scripts: newScripts(),
+		cfg: cfg, slack: expirySlack(cfg.ExpireSlack), commands: commandTable(), unknown: &command{name: "unknown"}, probe: &command{name: "probe"}, scripts: newScripts(),
 		started: time.Now(), conns: make(map[*conn]time.Time), turns: turns{taken: semaphore.NewWeighted(turnBytes)},
 	}
 	s.nodes.Store(new(nodes))

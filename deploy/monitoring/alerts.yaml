@@ -1,4 +1,5 @@
 # Prometheus alerts for Holdfast. Each alert has a section in docs/runbooks/README.md and a test in alerts_test.yaml.
+# An alert about a share also needs a rate above 0.01, or three events in five minutes. On a quiet cluster, one event exceeds any share.
 groups:
   - name: holdfast
     rules:
@@ -20,7 +21,8 @@ groups:
           description: "It restarted more than twice in 15 minutes."
           runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastrestarting
       - alert: HoldfastNoLeader
-        expr: max by (job) (holdfast_cluster_leading) < 1
+        # A fresh node proves that there is a leader, even if the scrapes miss it.
+        expr: max by (job) (holdfast_cluster_leading) < 1 unless on (job) (holdfast_cluster_freshness_age_seconds >= 0 < 2)
         for: 15s
         labels:
           severity: critical
@@ -63,7 +65,10 @@ groups:
           description: "Writes had to wait for a leader for longer than a normal failover takes."
           runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastwritepause
       - alert: HoldfastCommitSlow
-        expr: histogram_quantile(0.99, sum by (job, le) (rate(holdfast_cluster_commit_duration_seconds_bucket[5m]))) > 0.25
+        expr: |
+          histogram_quantile(0.99, sum by (job, le) (rate(holdfast_cluster_commit_duration_seconds_bucket[5m]))) > 0.25
+          and sum by (job) (rate(holdfast_cluster_commit_duration_seconds_bucket{le="+Inf"}[5m]))
+            - sum by (job) (rate(holdfast_cluster_commit_duration_seconds_bucket{le="0.25"}[5m])) > 0.01
         for: 10m
         labels:
           severity: warning
@@ -72,7 +77,10 @@ groups:
           description: "This is the time from proposal to reply, across all nodes."
           runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastcommitslow
       - alert: HoldfastLogAppendSlow
-        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(holdfast_cluster_log_append_duration_seconds_bucket[5m]))) > 0.1
+        expr: |
+          histogram_quantile(0.99, sum by (job, instance, le) (rate(holdfast_cluster_log_append_duration_seconds_bucket[5m]))) > 0.1
+          and sum by (job, instance) (rate(holdfast_cluster_log_append_duration_seconds_bucket{le="+Inf"}[5m]))
+            - sum by (job, instance) (rate(holdfast_cluster_log_append_duration_seconds_bucket{le="0.1"}[5m])) > 0.01
         for: 10m
         labels:
           severity: warning
@@ -115,7 +123,8 @@ groups:
           description: "Logins still work, but the node may have no room to catch up, back up, or compact."
           runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastdisktoosmall
       - alert: HoldfastNotFresh
-        expr: holdfast_cluster_freshness_age_seconds > 2 or holdfast_cluster_freshness_age_seconds < 0
+        # With --raft-multiplier 20, nodes ask only every 5 seconds. HoldfastNotReady covers a node that is still joining.
+        expr: holdfast_cluster_freshness_age_seconds > 6
         for: 30s
         labels:
           severity: critical
@@ -256,7 +265,13 @@ groups:
           description: "A client is guessing tokens, or a proxy is missing from --trusted-proxies, so all clients appear to share its address."
           runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastratelimiting
       - alert: HoldfastErrors
-        expr: 'sum by (job) (rate(holdfast_http_requests_total{code=~"5..", route!~"/livez/|/readyz/|/leaderz/"}[5m])) / sum by (job) (rate(holdfast_http_requests_total{route!~"/livez/|/readyz/|/leaderz/"}[5m])) > 0.01'
+        # Anyone can provoke the 503 of key_downloads. Releases up to 0.13.0 lack that series, hence the "or".
+        expr: |
+          (
+            sum by (job) (rate(holdfast_http_requests_total{code=~"5..", route!~"/livez/|/readyz/|/leaderz/"}[5m]))
+            - (sum by (job) (rate(holdfast_http_rate_limited_total{limit="key_downloads"}[5m])) or 0 * sum by (job) (holdfast_http_requests_total))
+            > 0.01
+          ) / sum by (job) (rate(holdfast_http_requests_total{route!~"/livez/|/readyz/|/leaderz/"}[5m])) > 0.01
         for: 5m
         labels:
           severity: critical
@@ -265,7 +280,9 @@ groups:
           description: "This counts 5xx responses, except for health checks. holdfast_http_problems_total breaks them down by error code."
           runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfasterrors
       - alert: HoldfastRedisErrors
-        expr: 'sum by (job) (rate(holdfast_redis_commands_total{result="error"}[5m])) / sum by (job) (rate(holdfast_redis_commands_total[5m])) > 0.05'
+        expr: |
+          (sum by (job) (rate(holdfast_redis_commands_total{result="error", command!~"probe|client|command|config"}[5m])) > 0.01)
+          / sum by (job) (rate(holdfast_redis_commands_total[5m])) > 0.05
         for: 10m
         labels:
           severity: warning

@@ -37,6 +37,10 @@ tests:
         values: '1 0x10'
       - series: 'holdfast_cluster_leading{job="holdfast", instance="n2"}'
         values: '0x11'
+      - series: 'holdfast_cluster_freshness_age_seconds{job="holdfast", instance="n1"}'
+        values: '0.1+60x10'
+      - series: 'holdfast_cluster_freshness_age_seconds{job="holdfast", instance="n2"}'
+        values: '-1x10'
     alert_rule_test:
       - eval_time: 3m
         alertname: HoldfastNoLeader
@@ -53,6 +57,10 @@ tests:
         values: '1 0x10'
       - series: 'holdfast_cluster_leading{job="holdfast", instance="n2"}'
         values: '0 1x10'
+      - series: 'holdfast_cluster_leading{job="holdfast-leader-not-scraped", instance="n1"}'
+        values: '0x10'
+      - series: 'holdfast_cluster_freshness_age_seconds{job="holdfast-leader-not-scraped", instance="n1"}'
+        values: '0.1x10'
     alert_rule_test:
       - eval_time: 3m
         alertname: HoldfastNoLeader
@@ -158,7 +166,7 @@ tests:
   - name: HoldfastCommitSlow fires
     interval: 1m
     input_series:
-      - series: 'holdfast_cluster_commit_duration_seconds_bucket{job="holdfast", instance="n1", le="0.1"}'
+      - series: 'holdfast_cluster_commit_duration_seconds_bucket{job="holdfast", instance="n1", le="0.25"}'
         values: '0+50x30'
       - series: 'holdfast_cluster_commit_duration_seconds_bucket{job="holdfast", instance="n1", le="1"}'
         values: '0+100x30'
@@ -176,12 +184,18 @@ tests:
   - name: HoldfastCommitSlow stays silent
     interval: 1m
     input_series:
-      - series: 'holdfast_cluster_commit_duration_seconds_bucket{job="holdfast", instance="n1", le="0.1"}'
+      - series: 'holdfast_cluster_commit_duration_seconds_bucket{job="holdfast", instance="n1", le="0.25"}'
         values: '0+100x30'
       - series: 'holdfast_cluster_commit_duration_seconds_bucket{job="holdfast", instance="n1", le="1"}'
         values: '0+100x30'
       - series: 'holdfast_cluster_commit_duration_seconds_bucket{job="holdfast", instance="n1", le="+Inf"}'
         values: '0+100x30'
+      - series: 'holdfast_cluster_commit_duration_seconds_bucket{job="holdfast-quiet", instance="n1", le="0.25"}'
+        values: '0+0.6x30'
+      - series: 'holdfast_cluster_commit_duration_seconds_bucket{job="holdfast-quiet", instance="n1", le="1"}'
+        values: '0+1x30'
+      - series: 'holdfast_cluster_commit_duration_seconds_bucket{job="holdfast-quiet", instance="n1", le="+Inf"}'
+        values: '0+1x30'
     alert_rule_test:
       - eval_time: 25m
         alertname: HoldfastCommitSlow
@@ -189,7 +203,7 @@ tests:
   - name: HoldfastLogAppendSlow fires
     interval: 1m
     input_series:
-      - series: 'holdfast_cluster_log_append_duration_seconds_bucket{job="holdfast", instance="n1", le="0.05"}'
+      - series: 'holdfast_cluster_log_append_duration_seconds_bucket{job="holdfast", instance="n1", le="0.1"}'
         values: '0+50x30'
       - series: 'holdfast_cluster_log_append_duration_seconds_bucket{job="holdfast", instance="n1", le="0.5"}'
         values: '0+100x30'
@@ -207,12 +221,18 @@ tests:
   - name: HoldfastLogAppendSlow stays silent
     interval: 1m
     input_series:
-      - series: 'holdfast_cluster_log_append_duration_seconds_bucket{job="holdfast", instance="n1", le="0.05"}'
+      - series: 'holdfast_cluster_log_append_duration_seconds_bucket{job="holdfast", instance="n1", le="0.1"}'
         values: '0+100x30'
       - series: 'holdfast_cluster_log_append_duration_seconds_bucket{job="holdfast", instance="n1", le="0.5"}'
         values: '0+100x30'
       - series: 'holdfast_cluster_log_append_duration_seconds_bucket{job="holdfast", instance="n1", le="+Inf"}'
         values: '0+100x30'
+      - series: 'holdfast_cluster_log_append_duration_seconds_bucket{job="holdfast-quiet", instance="n1", le="0.1"}'
+        values: '0+0.6x30'
+      - series: 'holdfast_cluster_log_append_duration_seconds_bucket{job="holdfast-quiet", instance="n1", le="1"}'
+        values: '0+1x30'
+      - series: 'holdfast_cluster_log_append_duration_seconds_bucket{job="holdfast-quiet", instance="n1", le="+Inf"}'
+        values: '0+1x30'
     alert_rule_test:
       - eval_time: 25m
         alertname: HoldfastLogAppendSlow
@@ -353,16 +373,11 @@ tests:
               summary: "n1 can't confirm that its data is current"
               description: "After --max-staleness (5 seconds), it rejects reads."
               runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastnotfresh
-          - exp_labels: {severity: critical, job: holdfast, instance: n2}
-            exp_annotations:
-              summary: "n2 can't confirm that its data is current"
-              description: "After --max-staleness (5 seconds), it rejects reads."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastnotfresh
   - name: HoldfastNotFresh stays silent
     interval: 1m
     input_series:
       - series: 'holdfast_cluster_freshness_age_seconds{job="holdfast", instance="n1"}'
-        values: '0.1 0.3 0.1 1.2 0.1'
+        values: '0.1 4.9 4.9 4.9 0.1'
     alert_rule_test:
       - eval_time: 3m
         alertname: HoldfastNotFresh
@@ -793,6 +808,12 @@ tests:
         values: '0+600x20'
       - series: 'holdfast_http_requests_total{job="holdfast", instance="n1", code="503", route="/leaderz/"}'
         values: '0+600x20'
+      - series: 'holdfast_http_requests_total{job="holdfast", instance="n1", code="503", route="/api/sessions/create/"}'
+        values: '0+60x20'
+      - series: 'holdfast_http_rate_limited_total{job="holdfast", instance="n1", limit="key_downloads"}'
+        values: '0+60x20'
+      - series: 'holdfast_http_requests_total{job="holdfast-quiet", instance="n1", code="503", route="/api/sessions/current/"}'
+        values: '0+0.4x20'
     alert_rule_test:
       - eval_time: 15m
         alertname: HoldfastErrors
@@ -820,6 +841,12 @@ tests:
         values: '0+600x30'
       - series: 'holdfast_redis_commands_total{job="holdfast", instance="n1", command="unknown", result="error"}'
         values: '0+6x30'
+      - series: 'holdfast_redis_commands_total{job="holdfast", instance="n1", command="probe", result="error"}'
+        values: '0+60x30'
+      - series: 'holdfast_redis_commands_total{job="holdfast", instance="n1", command="client", result="error"}'
+        values: '0+60x30'
+      - series: 'holdfast_redis_commands_total{job="holdfast-quiet", instance="n1", command="get", result="error"}'
+        values: '0+0.4x30'
     alert_rule_test:
       - eval_time: 25m
         alertname: HoldfastRedisErrors

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/api/httpconn"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -62,6 +63,9 @@ func (c *Call) Fail(err error) {
 	if code == session.CodeInternal {
 		c.Log().Error("request failed", "error", err, "request_id", c.ID, "route", c.Route.Path)
 		detail = "The request could not be served."
+	}
+	if errors.Is(err, auth.ErrDownloadLimit) {
+		c.node.Limited.WithLabelValues(string(limitKeyDownloads)).Inc()
 	}
 	if known == session.ErrDiskLow && c.node.services.OthersHaveRoom(c.Ctx) {
 		kind.Status = http.StatusServiceUnavailable // clients and load balancers then try another node

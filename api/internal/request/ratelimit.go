@@ -22,6 +22,8 @@ const (
 	limitRequests  limitName = "requests"
 	limitLogins    limitName = "logins"
 	limitBadTokens limitName = "bad_tokens"
+	// limitKeyDownloads is that of auth.ErrDownloadLimit. Anyone can provoke its 503, so the alert about errors subtracts it.
+	limitKeyDownloads limitName = "key_downloads"
 )
 
 // limitDetails has the detail of the problem document for each limit.

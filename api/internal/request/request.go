@@ -117,7 +117,7 @@ func NewNode(cfg Config, services Services) *Node {
 			creates:   newLimit(cfg.CreateRate, rateBurst(cfg.CreateRate)), badTokens: newLimit(cfg.BadTokenRate, rateBurst(cfg.BadTokenRate)),
 		},
 		Limited: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "holdfast_http_rate_limited_total", Help: "Requests rejected with 429, by rate limit: requests, logins, or bad_tokens.",
+			Name: "holdfast_http_rate_limited_total", Help: "Requests rejected by a rate limit: requests, logins, or bad_tokens with 429, or key_downloads with 503.",
 		}, []string{"limit"}),
 	}
 	n.streams, n.endStreams = context.WithCancel(context.Background())
@@ -127,6 +127,7 @@ func NewNode(cfg Config, services Services) *Node {
 	for by := range limitDetails {
 		n.Limited.WithLabelValues(string(by))
 	}
+	n.Limited.WithLabelValues(string(limitKeyDownloads))
 	return n
 }
 
