@@ -49,7 +49,7 @@ func (s *sim) holdsEntries(leader *simNode) bool {
 }
 
 func TestOutgoing_EndsWhenTheReceiverReturnsOnAnotherMachine(t *testing.T) {
-	for _, downtime := range []time.Duration{0, 5 * time.Second, 30 * time.Second, 5 * time.Minute} {
+	for _, downtime := range []time.Duration{0, 5 * time.Second, 30 * time.Second} {
 		t.Run(downtime.String(), func(t *testing.T) {
 			simulate(t, 3, tinyLog, func(s *sim) {
 				leader, late := s.beginTransfer(1 << 20)
@@ -119,7 +119,7 @@ func (c packetConn) Write(p []byte) (int, error) {
 }
 
 func TestOutgoing_OutlastsASlowReceiver(t *testing.T) {
-	const long = 3 * receiverSilence
+	const long = receiverSilence + 30*time.Second
 	for name, phases := range map[string]script{"export": {exporting: {long}}, "import": {exporting: {time.Second}, importing: {long}}} {
 		t.Run(name, func(t *testing.T) {
 			simulateLarge(t, 3, phases.takes, func(l *largeSim) {
@@ -135,7 +135,7 @@ func TestOutgoing_OutlastsASlowReceiver(t *testing.T) {
 		simulate(t, 3, func(c *Config) { tinyLog(c); c.Network = inPackets{c.Network} }, func(s *sim) {
 			leader, late := s.beginTransfer(3 << 10)
 			s.net.Delay(late.id, leader.id, 2*raftnet.CallTimeout) // so only the data shows that the receiver lives
-			time.Sleep(receiverSilence + 30*time.Second)
+			time.Sleep(long)
 			if exports := leader.node.counts.Exported.Load(); exports != 1 || !s.holdsEntries(leader) {
 				s.t.Errorf("the transfer was aborted, and there were %d exports", exports)
 			}

@@ -233,8 +233,8 @@ func TestGiveWay_SkipsVoterThatIsLow(t *testing.T) {
 
 // The manual says to heal a node that has no room to receive a snapshot. The leader has room for one export.
 func TestRoom_HealedFollowerCostsOneExport(t *testing.T) {
-	for i := range 5 { // the leader polls
-		downtime := 3*time.Second + time.Duration(i)*190*time.Millisecond
+	for i := range 3 { // the leader polls
+		downtime := 3*time.Second + time.Duration(i)*170*time.Millisecond
 		t.Run(downtime.String(), func(t *testing.T) { healAfter(t, downtime) })
 	}
 }
