@@ -9,7 +9,7 @@ from functools import wraps
 from typing import Any, Callable
 
 from django.core.signals import request_started
-from django.middleware.cache import UpdateCacheMiddleware
+from django.middleware.cache import CacheMiddleware, UpdateCacheMiddleware
 from django.utils.cache import has_vary_header, patch_vary_headers
 from django.views.debug import ExceptionReporter
 
@@ -46,7 +46,9 @@ def _vary_on_token(method: Callable[..., Any], cache: Any, request: Any, respons
     """Makes a cache per user go by both headers, because a token may be in either.
 
     ``cache_page`` stores the response before the session middleware adds them. A view that varies on neither is public.
+    The per-site cache can't rely on that middleware either, because a service that only verifies JWTs has none.
     """
-    if has_used_token(request) and any(has_vary_header(response, name) for name in TOKEN_HEADERS):
+    is_per_site = not isinstance(cache, CacheMiddleware)
+    if has_used_token(request) and (is_per_site or any(has_vary_header(response, name) for name in TOKEN_HEADERS)):
         patch_vary_headers(response, TOKEN_HEADERS)
     return method(cache, request, response, *more)

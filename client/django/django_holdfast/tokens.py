@@ -188,6 +188,7 @@ setting_changed.connect(_forget)
 
 def bearer(request: HttpRequest) -> str:
     """Returns the token in the header ``Authorization: Bearer …``, or ""."""
+    getattr(request, "_request", request)._holdfast_used_token = True  # for the page cache: see ``guards``
     scheme, _, token = request.META.get("HTTP_AUTHORIZATION", "").partition(" ")
     return token.strip() if scheme.lower() == "bearer" else ""
 
@@ -213,4 +214,5 @@ def token_required(view: Callable[..., Any]) -> Callable[..., Any]:
         return view(request, *args, **kwargs)
 
     checked.csrf_exempt = True  # a page of another site cannot send the header
+    checked.login_required = False  # LoginRequiredMiddleware knows only Django's own logins
     return checked

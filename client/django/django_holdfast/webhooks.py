@@ -18,8 +18,10 @@ import os
 import time
 from datetime import datetime
 from functools import wraps
+from inspect import iscoroutinefunction
 from typing import Any, Callable, Dict, NamedTuple
 
+from asgiref.sync import async_to_sync
 from django.core.exceptions import ImproperlyConfigured
 from django.http import HttpRequest, HttpResponse
 from django.utils.dateparse import parse_datetime
@@ -78,6 +80,7 @@ def webhook_view(handle: Callable[[Webhook], Any]) -> Callable[..., HttpResponse
     """Makes a view from a function that handles a webhook. If the function raises an exception, the cluster delivers the
     webhook again later.
     """
+    call = async_to_sync(handle) if iscoroutinefunction(handle) else handle
 
     @csrf_exempt
     @require_POST
@@ -87,7 +90,8 @@ def webhook_view(handle: Callable[[Webhook], Any]) -> Callable[..., HttpResponse
             webhook = read_webhook(request)
         except InvalidWebhook as error:
             return HttpResponse(str(error), status=400, content_type="text/plain")
-        handle(webhook)
+        call(webhook)
         return HttpResponse(status=204)
 
+    view.login_required = False  # or LoginRequiredMiddleware would redirect the cluster to the login page
     return view

@@ -3,12 +3,15 @@
 import base64
 import json
 from datetime import datetime, timezone
+from typing import Any
 from unittest import mock
 
 import jwt
 from cryptography.hazmat.primitives.asymmetric import ec
+from django.core.cache import cache
 from django.core.exceptions import ImproperlyConfigured
 from django.http import HttpResponse
+from django.middleware.cache import FetchFromCacheMiddleware, UpdateCacheMiddleware
 from django.test import RequestFactory, SimpleTestCase, override_settings
 from rest_framework.test import APIRequestFactory
 from rest_framework.views import APIView
@@ -126,6 +129,9 @@ class ViewTests(SimpleTestCase):
             answer = view(RequestFactory().get("/", **headers))
             self.assertEqual((answer.status_code, answer["WWW-Authenticate"]), (401, 'Bearer error="invalid_token"'))
 
+    def test_login_required_middleware_skips_the_view(self) -> None:
+        self.assertFalse(getattr(token_required(lambda _: HttpResponse()), "login_required", True))
+
     def test_a_view_of_rest_framework_gets_the_user(self) -> None:
         class View(APIView):
             authentication_classes = [TokenAuthentication]
@@ -148,6 +154,22 @@ class ViewTests(SimpleTestCase):
         view = token_required(lambda request: HttpResponse())
         with self.assertLogs("django_holdfast", "ERROR"):
             self.assertEqual(view(RequestFactory().get("/", **self.headers("a user's session"))).status_code, 503)
+
+    @override_settings(CACHES={"default": {"BACKEND": "django.core.cache.backends.locmem.LocMemCache"}})
+    def test_the_per_site_cache_gives_a_page_only_to_its_token(self) -> None:
+        class View(APIView):
+            authentication_classes = (TokenAuthentication,)
+
+            def get(self, request: Any) -> HttpResponse:
+                return HttpResponse(str(request.user))
+
+        self.addCleanup(cache.clear)
+        for view in (token_required(lambda request: HttpResponse(request.short_token.user_id)), View.as_view()):
+            cache.clear()
+            site = UpdateCacheMiddleware(FetchFromCacheMiddleware(view))
+            callers = self.headers("a user's session"), {}, self.headers("an anonymous session")
+            pages = [site(RequestFactory().get("/", **headers)).content for headers in callers]
+            self.assertEqual([page == b"auth0|ada" for page in pages], [True, False, False])
 
     def test_users_make_different_cache_keys(self) -> None:
         self.assertEqual(len({repr(TokenUser(str(n))) for n in range(10)}), 10)

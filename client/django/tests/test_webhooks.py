@@ -47,6 +47,13 @@ class WebhookTests(SimpleTestCase):
         self.assertEqual((first.id, first.type, first.data["session_id"]), ("7-0", "session.revoked", "s"))
         self.assertEqual((first.time.isoformat(), second), ("2026-01-01T12:00:00+00:00", first))
 
+    def test_an_asynchronous_function_runs_before_the_response(self, _: Any) -> None:
+        async def handle(webhook: Webhook) -> None:
+            self.seen.append(webhook)
+
+        self.view = webhook_view(handle)
+        self.assertEqual((self.deliver(signature(SECRET)).status_code, len(self.seen)), (204, 1))
+
     def test_other_requests_are_refused(self, _: Any) -> None:
         for signatures, body, at in (
             ("", BODY, SENT_AT),
@@ -61,6 +68,9 @@ class WebhookTests(SimpleTestCase):
                 self.assertEqual(self.deliver(signatures, body, at).status_code, 400)
         self.assertEqual(self.view(RequestFactory().get("/")).status_code, 405)
         self.assertEqual(self.seen, [])
+
+    def test_login_required_middleware_skips_the_view(self, _: Any) -> None:
+        self.assertFalse(getattr(self.view, "login_required", True))
 
     def test_an_error_makes_the_cluster_deliver_the_webhook_again(self, _: Any) -> None:
         self.view = webhook_view(mock.Mock(side_effect=OSError, __name__="handle"))
