@@ -11,7 +11,7 @@ from typing import Any, Iterator, Optional
 from django.apps import AppConfig
 from django.conf import settings
 from django.contrib.auth import get_user_model
-from django.contrib.auth.signals import user_logged_in
+from django.contrib.auth.signals import user_logged_in, user_logged_out
 from django.core.cache import caches
 from django.core.checks import Warning, register
 from django.core.exceptions import ImproperlyConfigured
@@ -33,11 +33,13 @@ class HoldfastConfig(AppConfig):
 
     def ready(self):
         from .lockout import watch_users  # imports models
+        from .services import follow_logout
 
         watch_users()
         register(check_settings)
         user_logged_in.connect(note_login)
         user_logged_in.connect(allow_new_login)
+        user_logged_out.connect(follow_logout)
 
 
 def check_settings(**_):

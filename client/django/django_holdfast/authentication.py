@@ -41,7 +41,7 @@ class SessionAuthentication(authentication.SessionAuthentication):
         if user is None or not user.is_active:
             if session is None and browser.is_acting(request):  # the next class might accept the staff member
                 raise exceptions.AuthenticationFailed("The impersonation has ended. Reload the page.", code="session_invalid")
-            if from_cookie:
+            if from_cookie or session is not None and session.user_id is None:
                 return None
             raise exceptions.AuthenticationFailed("The session has ended. Log in again.", code="session_invalid")
         if from_cookie and not (setting("SHARED_SESSIONS") and origins.is_own_page(request)):

@@ -9,6 +9,7 @@ from typing import Any, Callable, Optional, Tuple
 from django.conf import settings
 from django.contrib.sessions import middleware
 from django.contrib.sessions.exceptions import SessionInterrupted
+from django.core.handlers.exception import response_for_exception
 from django.core.signals import got_request_exception
 from django.dispatch import receiver
 from django.http import HttpRequest, HttpResponse
@@ -105,7 +106,10 @@ class SessionMiddleware(middleware.SessionMiddleware):
     def process_view(self, request: HttpRequest, view: Callable[..., Any], *_: Any) -> None:
         # An asynchronous view cannot wait for the cluster when it reads request.user_session, so read the session now.
         if iscoroutinefunction(view) and "user_session" not in vars(request):
+            was_used = guards.has_used_token(request)
             request._holdfast_found = find(request)
+            if not was_used:  # the view may be public
+                vars(request).pop("_holdfast_used_token", None)
 
     def process_exception(self, request, exception):
         if isinstance(exception, UnavailableError):
@@ -123,21 +127,25 @@ class SessionMiddleware(middleware.SessionMiddleware):
 
     def process_response(self, request, response):
         # With SESSION_SAVE_EVERY_REQUEST, Django also saves unchanged sessions, to extend them. If this fails because
-        # no node can answer, ignore the error. If another request has changed the session's key, set no cookie.
+        # no node can answer or the session has ended, ignore the error. If another request has changed the session's
+        # key, set no cookie. An error response still gets a rotated token, because the old token no longer works.
         try:
             outage = getattr(request, "_holdfast_outage", None)
             response = unavailable(outage) if outage else super().process_response(request, response)
         except UnavailableError as error:
             if request.session.modified:
-                return unavailable(error)
-            logger.warning("a session was not extended: %s", error)
+                response = unavailable(error)
+            else:
+                logger.warning("a session was not extended: %s", error)
         except HoldfastError as error:
             if error.code != "session_limit":
                 raise
-            return self.process_exception(request, error)
-        except SessionInterrupted:
-            if not getattr(request.session, "renewed", False):
-                raise
+            response = self.process_exception(request, error)
+        except SessionInterrupted as error:
+            if not getattr(request.session, "renewed", False) and request.session.modified:
+                response = response_for_exception(request, error)
+        if response.status_code >= 500 and getattr(getattr(request, "session", None), "_has_only_moved", False):
+            _send_key(request, response)
         if getattr(getattr(request, "session", None), "_ended_with_old_id", False):
             response.cookies.pop(settings.SESSION_COOKIE_NAME, None)  # a deletion could undo a concurrent login
         if settings.SESSION_COOKIE_NAME in response.cookies:
@@ -153,6 +161,21 @@ class SessionMiddleware(middleware.SessionMiddleware):
         if guards.has_used_token(request):
             patch_vary_headers(response, guards.TOKEN_HEADERS)
         return response
+
+
+def _send_key(request: HttpRequest, response: HttpResponse) -> None:
+    """Sets the session's cookie after an error. Django doesn't, because a rollback restores its old key."""
+    session = request.session
+    response.set_cookie(
+        settings.SESSION_COOKIE_NAME,
+        session.session_key,
+        max_age=None if session.get_expire_at_browser_close() else session.get_expiry_age(),
+        domain=settings.SESSION_COOKIE_DOMAIN,
+        path=settings.SESSION_COOKIE_PATH,
+        secure=settings.SESSION_COOKIE_SECURE,
+        httponly=settings.SESSION_COOKIE_HTTPONLY,
+        samesite=settings.SESSION_COOKIE_SAMESITE,
+    )
 
 
 def refused(error: HoldfastError) -> bool:

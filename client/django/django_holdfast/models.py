@@ -37,6 +37,7 @@ class Elsewhere(models.Model):
     class Meta:
         abstract = True
         managed = False
+        base_manager_name = "objects"  # for dumpdata --all
         app_label = "django_holdfast"
 
     @classmethod

@@ -13,11 +13,13 @@ from typing import Any, List, Tuple
 from django.conf import settings
 from django.utils.crypto import constant_time_compare, salted_hmac
 
+from . import users
 from .client import Items
 from .conf import get_holdfast, setting
 from .models import UserSession
 
 KEPT = 60  # seconds for which a process caches the password hash of a session
+_ACCEPTED = "accepted"  # follows the hashes if an authentication backend accepted the user
 
 
 def get_items() -> Items:
@@ -27,7 +29,8 @@ def get_items() -> Items:
 def remember(session: UserSession, user: Any, *, also: Tuple[str, ...] = ()) -> None:
     """Stores the hash of the user's password for a session. ``also`` are earlier hashes that remain valid."""
     if hasattr(user, "get_session_auth_hash"):
-        hashes = dict.fromkeys((_site_hashes()[0], user.get_session_auth_hash(), *also))
+        accepted = () if users.is_rejected(user) else (_ACCEPTED,)
+        hashes = dict.fromkeys((_site_hashes()[0], user.get_session_auth_hash(), *also, *accepted))
         lifetime = session.absolute_expires_at - session.created_at
         get_items().put(session.id, "\n".join(hashes).encode(), lifetime.total_seconds() + KEPT)
 
@@ -65,6 +68,11 @@ def unchanged(session: UserSession) -> bool:
 def has_user_here(session: UserSession) -> bool:
     """Reports whether this site has created the session for a user in its database."""
     return bool(_own_hashes(session))
+
+
+def was_accepted(session: UserSession) -> bool:
+    """Reports whether this site's authentication backends accepted the user when the session began."""
+    return _ACCEPTED in _own_hashes(session)
 
 
 def _own_hashes(session: UserSession) -> Tuple[str, ...]:

@@ -84,6 +84,8 @@ class SessionService:
         prevent this, call :meth:`update_session_auth_hash` when the password changes. For the token of an imported
         session, the result has a new token. A public id is rejected, because it does not prove who the client is.
         """
+        if request is not None:
+            browser.plain(request)._holdfast_used_token = True  # keeps caches from sharing the response
         if setting("IMPORTED_COOKIE") and token and not TOKEN.fullmatch(token):
             try:
                 token = imported.exchange(token, begin_imported, SessionService.invalidate_session)
@@ -276,14 +278,15 @@ class SessionService:
 
 
 def is_barred(session: UserSession) -> bool:
-    """Reports whether Django would reject its own session for this user, who is inactive or deleted."""
+    """Reports whether Django would reject its own session for this user, who is inactive, suspended, or deleted."""
     try:
         user = session.user
     except (ImproperlyConfigured, LookupError):  # a site without users, or without a database
         return False
     if user is None:  # another service's user may never have existed here
         return session.user_id is not None and passwords.has_user_here(session)
-    return not users.may_authenticate(user)
+    # The backends may be meant only for staff, so they can reject only a user whom they accepted at the login.
+    return not users.may_authenticate(user) or passwords.was_accepted(session) and users.is_rejected(user)
 
 
 def begin(
@@ -322,7 +325,8 @@ def begin(
     session.remember = body.get("remember")  # an old cluster doesn't store it
     browser.give(request, session)
     plain._holdfast_logged_in = True
-    rotate_token(plain)  # gives the browser a new CSRF token, as Django's own login does
+    if user is not None:
+        rotate_token(plain)  # gives the browser a new CSRF token, as Django's own login does
     return session
 
 
@@ -357,11 +361,23 @@ def signal_login(user: Model, request: Optional[HttpRequest]) -> None:
     """Sends Django's signal ``user_logged_in``. Without a request, errors of receivers that need one are only logged.
     """
     if request is not None:
-        user_logged_in.send(sender=type(user), request=request, user=user)
+        user_logged_in.send(sender=user.__class__, request=request, user=user)
         return
-    for receiver, outcome in user_logged_in.send_robust(sender=type(user), request=None, user=user):
+    for receiver, outcome in user_logged_in.send_robust(sender=user.__class__, request=None, user=user):
         if isinstance(outcome, Exception):
             logger.warning("%r failed for a login without a request: %r", receiver, outcome)
+
+
+def follow_logout(request: Optional[HttpRequest], **_: Any) -> None:
+    """Receives ``user_logged_out``, and ends the request's token session. A frontend's session ends only if it has
+    authenticated the request.
+    """
+    session = getattr(request, "auth", None)
+    if not isinstance(session, UserSession):
+        session = None if setting("SHARED_SESSIONS") else browser.session_of(request)
+    # A view may exchange Django's login for a token session, and then log the former out.
+    if session is not None and not hasattr(request, "_holdfast_logged_in"):
+        SessionService.invalidate_session(session, request=request)
 
 
 def begin_imported(session, seconds):

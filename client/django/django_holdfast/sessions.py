@@ -175,6 +175,7 @@ class SessionStore(SessionBase):
     _login: Optional[_Login] = None  # the login that is stored under the key
     _session_id: Optional[str] = None  # the session that the stored item is linked to
     _move: Optional[Dict[str, str]] = None  # during cycle_key, the fields of Holdfast-Login that name the old item
+    _cycled: Optional[Tuple[str, Optional[_Login]]] = None  # the key from cycle_key, and the login from before
     _moved = False  # whether the last write has also deleted the old item
 
     # Set by Holdfast's middleware, which handles a save that fails because the key was replaced. Django's own would
@@ -439,6 +440,13 @@ class SessionStore(SessionBase):
             self._lose(old, login, session_id)
             self._session_key = None
             self.create()
+        else:
+            self._cycled = self.session_key, login
+
+    @property
+    def _has_only_moved(self) -> bool:
+        """Whether this request has moved the stored session to a new key, and has stored no other login there."""
+        return self._cycled == (self.session_key, self._login)
 
     def _move_from(self, old: str, data: Dict[str, Any]) -> bool:
         """Moves the stored session to a new key. Returns False, and leaves no new key, if the session has ended."""

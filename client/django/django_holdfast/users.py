@@ -85,10 +85,19 @@ def may_authenticate(user: Any) -> bool:
     """Reports whether a user is active, or whether a backend such as AllowAllUsersModelBackend accepts them anyway."""
     if getattr(user, "is_active", True):
         return True
-    backends = [each for each in get_backends() if hasattr(each, "get_user")]
     # A session doesn't name its backend. So one that ignores is_active must not overrule one that checks it.
-    checking = [each for each in backends if hasattr(each, "user_can_authenticate")]
-    return any(each.get_user(user.pk) for each in checking or backends)
+    return any(each.get_user(user.pk) for each in _backends("user_can_authenticate") or _backends("get_user"))
+
+
+def is_rejected(user: Any) -> bool:
+    """Reports whether all backends with ``user_can_authenticate`` reject a user, who may be active but suspended."""
+    checking = _backends("user_can_authenticate")
+    return bool(checking) and not any(each.user_can_authenticate(user) for each in checking)
+
+
+def _backends(method: str) -> List[Any]:
+    """Returns the authentication backends that have a method."""
+    return [each for each in get_backends() if hasattr(each, method)] if settings.AUTHENTICATION_BACKENDS else []
 
 
 def find(user_id):

@@ -227,6 +227,8 @@ class LockoutTests(SharedTestCase):
             response = middleware(lambda _: HttpResponse([steps[step]() for step in script.split()]))(request)
         except SessionInterrupted:
             return "400"
+        if response.status_code == 400:
+            return "400"
         cookie = response.cookies.get("sessionid")
         if cookie is not None:
             return SessionStore(cookie.value)["notice"] if cookie.value else "deleted"

@@ -4,24 +4,30 @@ import json
 from datetime import datetime, timedelta
 from unittest import mock
 
-from django.contrib.auth import get_user_model
+from django.contrib.auth import get_user_model, logout
+from django.contrib.auth.backends import ModelBackend
 from django.contrib.auth.signals import user_logged_in
+from django.contrib.sessions.backends.base import UpdateError
 from django.core.cache import cache
 from django.core.management import call_command
-from django.test import TestCase, modify_settings, override_settings
+from django.http import HttpRequest, HttpResponse
+from django.test import RequestFactory, TestCase, modify_settings, override_settings
 from django.utils import timezone
+from django.utils.functional import SimpleLazyObject
 from rest_framework.serializers import ModelSerializer
 from rest_framework.test import APIClient
 
 from django_holdfast.client import HoldfastError, UnavailableError, VersionConflictError
 from django_holdfast.client.node import Answer
 from django_holdfast.conf import get_holdfast
+from django_holdfast.middleware import SessionMiddleware
 from django_holdfast.models import UserSession
 from django_holdfast.services import SessionService
+from django_holdfast.sessions import SessionStore
 from django_holdfast.stepup import just_now
 
 from .runner import ClusterRunner, new_user
-from .test_shared import frontend_login
+from .test_shared import configured, cookies_set, frontend_login, is_live
 
 
 class OwnBackend:
@@ -31,11 +37,21 @@ class OwnBackend:
         return get_user_model().objects.filter(pk=user_id).first()
 
 
+class SuspendingBackend(ModelBackend):
+    def user_can_authenticate(self, user: object) -> bool:
+        return False
+
+
 class ServiceTests(TestCase):
     def setUp(self):
         self.ada = new_user("ada", password="countess")
         self.addCleanup(SessionService.invalidate_all_sessions, self.ada)
         self.session = SessionService.create_session(self.ada, {"plan": "free"}, idle_timeout=1800, tenant_id="shop")
+
+    def test_a_lazy_users_login_is_sent_by_the_model(self) -> None:
+        with mock.patch.object(user_logged_in, "send_robust", return_value=[]) as send:
+            SessionService.create_session(SimpleLazyObject(lambda: self.ada))  # like request.user
+        self.assertIs(send.call_args.kwargs["sender"], get_user_model())
 
     def test_a_session_is_created_found_changed_and_ended(self):
         session = self.session
@@ -195,6 +211,7 @@ class ServiceTests(TestCase):
             UserSession.objects.filter(user_id=1)
         with mock.patch("sys.stdout"):
             call_command("dumpdata")
+            call_command("dumpdata", "--all")
 
 
 class RestTests(TestCase):
@@ -219,6 +236,10 @@ class RestTests(TestCase):
         SessionService.invalidate_session(session)
         answer = self.browser.get("/api/me/")
         self.assertEqual((answer.status_code, answer["WWW-Authenticate"]), (401, "Session"))
+
+    def test_a_guests_token_in_the_header_has_not_ended(self) -> None:
+        response = self.browser.get("/api/me/", HTTP_AUTHORIZATION=f"Session {SessionService.create_session().token}")
+        self.assertEqual(response.data["detail"].code, "not_authenticated")  # so views that allow guests accept it
 
     def test_wrong_tokens_are_refused_alike(self):
         answers = set()
@@ -254,6 +275,16 @@ class RestTests(TestCase):
             self.assertEqual(self.accepting(session), before)
             self.assertIn("/async/token/", before)
 
+    def test_a_backend_may_reject_active_users(self) -> None:
+        own, frontends = SessionService.create_session(self.ada), frontend_login(self.ada.pk)
+        strict, usual = f"{__name__}.SuspendingBackend", "django.contrib.auth.backends.ModelBackend"
+        for backends, session, is_accepted in (([strict], own, False), ([strict, usual], own, True), ([strict], frontends, True)):
+            with self.subTest(backends), override_settings(AUTHENTICATION_BACKENDS=backends):
+                self.assertEqual(bool(self.accepting(session)), is_accepted)
+        for backends in ([strict], []):  # a site whose backends are only for staff, or that has none
+            with override_settings(AUTHENTICATION_BACKENDS=backends):
+                self.assertIn("/api/me/", self.accepting(SessionService.create_session(self.ada)))
+
     def test_a_backend_may_accept_inactive_users(self):
         session = SessionService.create_session(self.ada)
         get_user_model().objects.update(is_active=False)
@@ -285,6 +316,17 @@ class RestTests(TestCase):
         self.assertEqual(self.browser.post("/api/me/").status_code, 403)
         csrf_token = self.browser.cookies["csrftoken"].value  # set by the login
         self.assertEqual(self.browser.post("/api/me/", HTTP_X_CSRFTOKEN=csrf_token).status_code, 200)
+
+    def test_a_login_whose_request_fails_sets_no_cookie(self) -> None:
+        self.browser.raise_request_exception = False
+        with mock.patch("tests.urls.Response", side_effect=ZeroDivisionError), self.assertLogs("django.request"):
+            response = self.browser.post("/api/login/")
+        self.assertEqual((response.status_code, "holdfast" in response.cookies), (500, False))
+    def test_a_guests_session_keeps_open_forms_valid(self) -> None:
+        request = self.client.get("/public/").wsgi_request
+        request.META["CSRF_COOKIE"] = "of the open page"
+        SessionService.create_session(request=request)
+        self.assertEqual(request.META["CSRF_COOKIE"], "of the open page")
 
     def test_a_page_of_another_site_cannot_log_its_visitor_in(self):
         mine = new_user("grace")
@@ -342,6 +384,15 @@ class RestTests(TestCase):
             program.credentials(HTTP_AUTHORIZATION=f"Session {token}")
             self.assertEqual(program.get("/api/me/?by=token").json()["user"], name)
 
+    def test_a_response_varies_if_its_view_validates_the_token_itself(self) -> None:
+        def view(request: HttpRequest) -> HttpResponse:  # like an authenticator of Django Ninja
+            return HttpResponse(SessionService.validate_session(request.COOKIES.get("holdfast"), request=request))
+
+        for cookie in ("", f"holdfast={SessionService.create_session(self.ada).token}"):
+            response = SessionMiddleware(view)(RequestFactory().get("/", HTTP_COOKIE=cookie))
+            self.assertEqual(response.get("Vary"), "Authorization, Cookie")
+        self.assertNotIn("Vary", self.browser.get("/async/public/", HTTP_COOKIE=cookie))
+
     def test_an_answer_varies_by_cookie_only_if_it_depends_on_the_session(self):
         self.assertNotIn("Vary", self.browser.get("/public/"))
         self.assertEqual(self.browser.get("/token/")["Vary"], "Authorization, Cookie")
@@ -357,6 +408,21 @@ class RestTests(TestCase):
         self.assertEqual(answer.cookies["sessionid"].value, self.client.session.session_key)
         self.assertEqual(answer["Vary"], "Cookie")
         self.assertNotIn("Vary", self.client_class().get("/public/"))  # without a session, the response sets no cookie
+
+    @override_settings(SESSION_SAVE_EVERY_REQUEST=True)
+    def test_a_new_token_arrives_even_if_djangos_session_is_not_saved(self) -> None:
+        self.client.force_login(self.ada)
+        for error, is_modified, status in (
+            (UpdateError(), False, 200),
+            (UpdateError(), True, 400),
+            (UnavailableError("unreachable"), True, 503),
+        ):
+            failing = {"save": mock.Mock(side_effect=error), "modified": mock.PropertyMock(return_value=is_modified)}
+            self.client.cookies["holdfast"] = frontend_login(self.ada.pk).token
+            with self.subTest(status), mock.patch.multiple(SessionStore, **failing):
+                with mock.patch("django_holdfast.middleware.logger"):
+                    response = self.client.post("/api/again/")
+                self.assertEqual((response.status_code, "holdfast" in response.cookies), (status, True))
 
     def test_a_session_is_looked_up_once_and_only_if_a_view_needs_it(self):
         self.browser.post("/api/login/")
@@ -382,6 +448,24 @@ class RestTests(TestCase):
         for _ in range(2):
             self.assertEqual(self.browser.post("/api/logout/").status_code, 204)
         self.assertEqual(self.browser.cookies["holdfast"].value, "")
+
+    def test_djangos_logout_ends_the_token_session(self) -> None:
+        for path, is_shared, ends in (
+            ("/api/djangos-logout/", False, True),
+            ("/api/djangos-logout/", True, True),
+            ("/logout/", False, True),
+            ("/logout/", True, False),  # leaving the admin site doesn't log staff out of the frontend
+        ):
+            with self.subTest(path, is_shared=is_shared), configured(SHARED_SESSIONS=is_shared):
+                session = SessionService.create_session(self.ada)
+                response = self.client.post(path, HTTP_COOKIE=f"holdfast={session.token}")
+                self.assertEqual((is_live(session), cookies_set(response)), (not ends, {"holdfast": ""} if ends else {}))
+
+    def test_djangos_logout_spares_a_session_that_its_request_has_created(self) -> None:
+        request = self.client.get("/").wsgi_request
+        session = SessionService.create_session(self.ada, request=request)
+        logout(request)
+        self.assertTrue(is_live(session))
 
     def test_a_session_that_ends_while_a_request_runs_is_over_for_it(self):
         self.browser.post("/api/login/")

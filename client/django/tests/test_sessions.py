@@ -339,6 +339,15 @@ class SiteTests(TestCase):
         self.assertEqual((answer.status_code, list(answer.cookies), get.call_count), (503, [], 1))
         self.assertContains(self.client.get("/"), "ada")
 
+    def test_a_view_that_fails_after_a_key_change_keeps_the_login_as_it_was(self) -> None:
+        self.client.raise_request_exception = False
+        with self.assertLogs("django.request"):
+            self.client.get(f"/failing/?login={self.ada.pk}")
+            self.assertContains(self.client.get("/"), "nobody")
+            self.client.force_login(self.ada)
+            self.assertEqual(self.client.get("/failing/").status_code, 500)
+        self.assertContains(self.client.get("/"), "ada")
+
     def test_a_log_out_while_a_request_runs_holds(self):
         self.client.force_login(self.ada)
         answer = self.client.get("/slow/")  # the view changes the session, and ends it before the change is saved

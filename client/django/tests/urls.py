@@ -3,9 +3,9 @@
 from contextvars import copy_context
 
 from django.contrib import admin
-from django.contrib.auth import get_user_model
+from django.contrib.auth import get_user_model, login, logout
 from django.contrib.auth.views import LoginView, LogoutView
-from django.http import HttpResponse
+from django.http import HttpRequest, HttpResponse
 from django.urls import path
 
 from rest_framework.decorators import api_view, authentication_classes, permission_classes
@@ -55,6 +55,15 @@ def starting_over(request):
     return who(request)
 
 
+def failing(request: HttpRequest) -> HttpResponse:
+    """Fails after changing the session's key, or after saving a login."""
+    request.session.cycle_key()
+    if "login" in request.GET:
+        login(request, get_user_model().objects.get(pk=request.GET["login"]))
+        request.session.save()
+    raise ConnectionError("the mail server is down")
+
+
 def slow(request):
     request.session["n"] = 1
     end_sessions(request.user.pk)
@@ -85,6 +94,13 @@ def api_logout(request):
 
 @api_view(["POST"])
 @authentication_classes([SessionAuthentication])
+def djangos_logout(request: Request) -> Response:
+    logout(request)
+    return Response(status=204)
+
+
+@api_view(["POST"])
+@authentication_classes([SessionAuthentication])
 def log_in_again(request: Request) -> Response:
     return Response({"session": SessionService.step_up(request.auth, request=request).id})
 
@@ -102,6 +118,7 @@ urlpatterns = [
     path("api/me/", me),
     path("api/login/", api_login),
     path("api/logout/", api_logout),
+    path("api/djangos-logout/", djangos_logout),
     path("", who),
     path("public/", public),
     path("token/", token),
@@ -110,6 +127,7 @@ urlpatterns = [
     path("async/public/", public_in_a_coroutine),
     path("renewing/", renewing),
     path("starting-over/", starting_over),
+    path("failing/", failing),
     path("slow/", slow),
     path("login/", LoginView.as_view()),
     path("logout/", LogoutView.as_view(next_page="/")),
