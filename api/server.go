@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/textproto"
 	"runtime/debug"
 	"sync"
 	"time"
@@ -211,6 +212,9 @@ func (s *Server) admit(c *request.Call) error {
 	if err := s.routes.find(c, s.cfg.ForwardAuth.RoutePath(c.Request.URL.EscapedPath())); err != nil {
 		return err
 	}
+	if c.Request.ProtoMajor == 2 {
+		trimValues(c.Request.Header)
+	}
 	if c.Request.TLS != nil {
 		return checkHeadSize(c.Request)
 	}
@@ -240,6 +244,17 @@ func (s *Server) handle(c *request.Call) error {
 func (s *Server) ServeStaff(w http.ResponseWriter, r *http.Request, staff auth.Staff) {
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(s.cfg.WriteTimeout)) // the console doesn't know RequestTimeout
 	s.serve(w, r, &staff)
+}
+
+// trimValues removes the white space around header values, which net/http does only for HTTP/1.
+func trimValues(header http.Header) {
+	for _, values := range header {
+		for i, value := range values {
+			if trimmed := textproto.TrimString(value); trimmed != value { // the calls of a batch share values, so don't write needlessly
+				values[i] = trimmed
+			}
+		}
+	}
 }
 
 // checkHeadSize applies httpconn.MaxHeadBytes to a request that net/http has parsed. HTTP/2 needs this check, because package

@@ -213,11 +213,12 @@ func TestOwner_AnyName(t *testing.T) {
 }
 
 func TestOwner_InTheHeader(t *testing.T) {
-	n := NewNode(t, nil)
-	n.Do("PUT", "/api/items/sess/a/", "x", Bearer(n.Service), TTL(60), "Holdfast-Owner: žofie ").Want(201)
-	// The empty ?owner= takes precedence over the header, so the item has no owner.
-	n.Do("PUT", "/api/items/sess/b/?owner=", "x", Bearer(n.Service), TTL(60), "Holdfast-Owner: žofie").Want(201)
-	n.Do("DELETE", "/api/items/sess/?owner=%C5%BEofie", "", Bearer(n.Service)).Want(200).WantMember("deleted", 1.0)
+	EachProtocol(t, nil, func(_ *testing.T, n *Node) {
+		n.Do("PUT", "/api/items/sess/a/", "x", Bearer(n.Service), TTL(60), "Holdfast-Owner: žofie ").Want(201)
+		// The empty ?owner= takes precedence over the header, so the item has no owner.
+		n.Do("PUT", "/api/items/sess/b/?owner=", "x", Bearer(n.Service), TTL(60), "Holdfast-Owner: žofie").Want(201)
+		n.Do("DELETE", "/api/items/sess/?owner=%C5%BEofie", "", Bearer(n.Service)).Want(200).WantMember("deleted", 1.0)
+	})
 }
 
 func TestOwner_RejectsBadInput(t *testing.T) {
