@@ -240,6 +240,77 @@ inChromium('sessions on three real nodes', () => {
     await staff.leave(/status of 503/)
   })
 
+  test('a user ID in several tenants is announced in each dialog', async () => {
+    const create = (body: object) => ask<{ token: string; session: { id: string } }>(first, '/api/sessions/create/', { key: cluster.service, body: { user_id: '1', ...body } })
+    const bob = await create({ tenant_id: 'office', name: 'Bob' })
+    await create({})
+    const { session: { id } } = await create({ tenant_id: 'shop', name: 'Ada' })
+    const staff = await arrive('/sessions?user=1')
+    const dialog = staff.page.getByRole('dialog')
+    const says = async (button: string, ...texts: string[]) => {
+      await staff.press(button)
+      for (const text of texts) await dialog.getByText(text).waitFor()
+      await staff.press('Cancel')
+    }
+    await staff.press('Select all')
+    await says('End 3 sessions', 'End 3 sessions of 3 users?', 'Bob (1, tenant office)', 'Ada (1, tenant shop)')
+    await staff.open(`/sessions/${id}`)
+    await says('Log out all others', 'may belong to different people: tenant shop, no tenant, tenant office.', 'Bob (1, tenant office)')
+
+    // The preview reads only the newest 100 sessions.
+    await Promise.all(Array.from({ length: 100 }, () => create({ tenant_id: 'shop', name: 'Ada' })))
+    await says('Log out everywhere', '103 sessions end', 'This covers the user ID 1 in every tenant.')
+    await create({ tenant_id: 'office' })
+    await staff.press('Log out everywhere')
+    await dialog.getByText('1 (tenant office)').waitFor()
+    await dialog.getByRole('button', { name: 'Log out everywhere' }).click()
+    await staff.told('Ended 104 sessions of the user ID 1.')
+    expect(await acceptedBy(bob.token)).toEqual([])
+    await staff.leave(/status of 404/)
+  })
+
+  test('a mass logout covers only the tenant and the times that its dialog shows', async () => {
+    const { token } = await logIn('finn', firefox)
+    const staff = await arrive('/sessions?tenant=acme')
+    const { page } = staff
+    const dialog = page.getByRole('dialog')
+    const before = dialog.getByLabel('Created before')
+    await staff.press('Log everyone out')
+    await before.pressSequentially('01012020') // without a time
+    await staff.press('Count the sessions')
+    await dialog.getByText('Enter both a date and a time, or clear the field.').waitFor()
+
+    await before.fill('2020-01-01T00:00')
+    await page.route(/dry_run/, (route) => before.clear().then(() => route.continue()), { times: 1 }) // while the node counts
+    await staff.press('Count the sessions')
+    await dialog.getByText(/This logs out everyone in acme whose session was created before .*2020/).waitFor()
+    await staff.press('Log them out')
+    await staff.told('Ended 0 sessions.')
+    expect(await acceptedBy(token)).toHaveLength(3)
+    await staff.leave()
+  })
+
+  test('a dialog isn’t confirmed by a double click, and doesn’t outlast Cancel or its page', async () => {
+    const { token } = await logIn('gus', firefox)
+    const staff = await arrive('/sessions?user=gus')
+    const { page } = staff
+    const dialog = page.getByRole('dialog')
+    await page.getByRole('navigation', { name: 'Pages' }).getByRole('link', { name: 'Sessions' }).click()
+    await staff.press('Log everyone out')
+    await page.route(/dry_run/, (route) => page.keyboard.press('Escape').then(() => dialog.waitFor({ state: 'detached' })).then(() => route.continue()), { times: 1 })
+    await Promise.all([page.waitForEvent('requestfinished', (request) => request.url().includes('dry_run')), staff.press('Count the sessions')])
+
+    await staff.press('Log everyone out')
+    await staff.press('Count the sessions')
+    // The second click lands on the next dialog's button.
+    await dialog.getByRole('button', { name: 'Log them out' }).dispatchEvent('click', { detail: 2 })
+    await page.goBack()
+    await dialog.waitFor({ state: 'detached' })
+    expect(staff.sent.filter((request) => request.includes('/revoke-all/ '))).toEqual([])
+    expect(await acceptedBy(token)).toHaveLength(3)
+    await staff.leave()
+  })
+
   test('all end when an operator logs everyone out', async () => {
     const { token } = await logIn('erin', firefox)
     const staff = await arrive('/sessions')

@@ -113,7 +113,7 @@ function askToRevoke(key: Key, inFiles: Key[], revoked: () => void, done: () => 
     text: (
       <>
         <p>{whatStops[key.role]} A revoked key never becomes valid again.</p>
-        <p>Role: {key.role}. Stored in: {describePlace(key)}. Last used: <LastUse of={key} />.</p>
+        <p>Role: {[key.role, describeLimits(key)].filter(Boolean).join('; ')}. Stored in: {describePlace(key)}. Last used: <LastUse of={key} />.</p>
         {inFiles.map((each) => <FilesToClean key={rowKey(each)} of={each} />)}
       </>
     ),

@@ -1,10 +1,10 @@
 // Ends sessions, after a confirmation that says whose they are and how many.
-import { confirm } from '../ui/confirm'
+import { confirm, type Question } from '../ui/confirm'
 import { plural } from '../ui/format'
 import { notify } from '../ui/notes'
 import { Ago } from '../ui/time'
 import { endSession, endSessionsOf, listSessions, type Ended, type Session } from './sessions-api'
-import { deviceName, personName, userName } from './sessions-login'
+import { chosenName, deviceName, legible, personName, tenantName, userName } from './sessions-login'
 
 /** Asks, then ends one session. */
 export function askToEnd(session: Session, changed: () => void): void {
@@ -35,14 +35,14 @@ const atOnce = 8
 /** Asks, then ends the chosen sessions. */
 export function askToEndChosen(sessions: Session[], changed: () => void): void {
   const count = plural(sessions.length, 'session')
-  const users = [...new Set(sessions.map(({ user_id: id }) => id))]
-  const [first] = users
-  const whose = users.length > 1 ? plural(users.length, 'user') : first ? personName(first, sessions) : 'an anonymous visitor'
+  const users = new Set(sessions.map(({ user_id: id, tenant_id: tenant }) => JSON.stringify([id, tenant]))).size
+  const first = sessions[0]?.user_id
+  const whose = users > 1 ? plural(users, 'user') : first ? personName(first, sessions) : 'an anonymous visitor'
   confirm({
     title: `End ${count} of ${whose}?`,
     action: `End ${count}`,
     danger: true,
-    preview: async () => <Ending of={sessions} total={sessions.length} by={users.length === 1 ? deviceName : userName} />,
+    preview: async () => <Ending of={sessions} total={sessions.length} by={users === 1 ? deviceName : userInTenant} />,
     done: changed,
     act: async () => {
       let live = 0
@@ -59,12 +59,10 @@ export function askToEndOthers(kept: Session, id: string, changed: () => void): 
   const user = personName(id, [kept])
   confirm({
     title: `Log out all other devices of ${user}?`,
-    text: <p>{deviceName(kept)} stays logged in.</p>,
+    text: <p>{deviceName(kept)} stays logged in. Earlier logins can’t create new sessions.</p>,
     action: 'Log out the others',
-    danger: true,
-    preview: () => preview(id, `${user} has no other session.`, kept.id),
     done: changed,
-    act: async () => report(user, await endSessionsOf(id, kept.id), 'other session'),
+    ...logout(id, user, kept.id),
   })
 }
 
@@ -75,12 +73,39 @@ export function askToEndAll(id: string, known: Session[], changed: () => void): 
     title: `Log out ${user} everywhere?`,
     text: <p>They must log in again on every device. Their earlier logins can’t create new sessions.</p>,
     action: 'Log out everywhere',
-    danger: true,
-    preview: () => preview(id, `${user} has no live session.`),
     done: changed,
-    act: async () => report(user, await endSessionsOf(id), 'session'),
+    ...logout(id, user),
   })
 }
+
+/** Shows which sessions of a user ID will end, and ends them. A node does that in all tenants, where the ID may be somebody else's. */
+function logout(id: string, user: string, keptID?: string): Pick<Question, 'danger' | 'preview' | 'act'> {
+  const noun = keptID ? 'other session' : 'session'
+  let shared = false
+  return {
+    danger: true,
+    preview: async () => {
+      const { sessions, next, total = sessions.length } = await listSessions({ user: id }, { limit: 100 })
+      const ending = sessions.filter((session) => session.id !== keptID)
+      const tenants = [...new Set(sessions.map(tenantName))]
+      shared = tenants.length > 1
+      return (
+        <>
+          {(next || sessions.some(({ tenant_id: tenant }) => tenant)) && <p>This covers the user ID {legible(id)} in every tenant.</p>}
+          {shared && <p><strong>The ID has sessions in several tenants, so it may belong to different people: {tenants.join(', ')}.</strong></p>}
+          {ending.length === 0
+            ? <p>{user} has no {keptID ? noun : 'live session'}.</p>
+            : <Ending of={ending} total={total - Number(keptID !== undefined)} by={shared ? userInTenant : deviceName} />}
+        </>
+      )
+    },
+    act: async () => report(shared ? `the user ID ${legible(id)}` : user, await endSessionsOf(id, keptID), noun),
+  }
+}
+
+/** Like userName, which names the tenant only after a name. */
+const userInTenant = (session: Session): string =>
+  session.tenant_id && !chosenName([session]) ? `${userName(session)} (${tenantName(session)})` : userName(session)
 
 /** Says how many sessions ended. A node that has not confirmed it gets a message of its own, which stays. */
 function report(user: string, { revoked, missing = [] }: Ended, noun: string): string {
@@ -89,13 +114,6 @@ function report(user: string, { revoked, missing = [] }: Ended, noun: string): s
     return `Ended ${plural(revoked, noun)} of ${user}.`
   }
   return revoked === 0 ? `${user} had no ${noun}.` : `Ended ${plural(revoked, noun)} of ${user}. Every node rejects ${revoked === 1 ? 'it' : 'them'}.`
-}
-
-/** Says how many sessions of a user will end, and on which devices. */
-async function preview(user: string, none: string, keptID?: string) {
-  const { sessions, total = sessions.length } = await listSessions({ user }, { limit: 100 })
-  const ending = sessions.filter(({ id }) => id !== keptID)
-  return ending.length === 0 ? <p>{none}</p> : <Ending of={ending} total={total - Number(keptID !== undefined)} />
 }
 
 /** The number of sessions that end, and the most frequent devices or users of those that are known. */

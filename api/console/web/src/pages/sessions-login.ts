@@ -57,6 +57,8 @@ export function chosenName(sessions: Session[]): string | undefined {
   return /[\u0590-\u08ff\ufb1d-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}]/u.test(text) ? `\u2068${text}\u2069` : text
 }
 
+export const tenantName = ({ tenant_id: tenant }: Session): string => (tenant ? `tenant ${legible(tenant)}` : 'no tenant')
+
 /** "usr_1, tenant acme". A tenant's key can give any user any name, so a name means little without the tenant. */
 export function identity(id: string, sessions: Session[]): string {
   const tenants = new Set(sessions.flatMap(({ tenant_id: tenant }) => (tenant ? [`tenant ${legible(tenant)}`] : [])))

@@ -5,7 +5,7 @@ import { Table, type Column } from '../ui/table'
 import { Ago } from '../ui/time'
 import type { Session } from './sessions-api'
 import { askToEnd } from './sessions-end'
-import { chosenName, deviceName, hasSecondFactor, identity, legible, personName, userName } from './sessions-login'
+import { chosenName, deviceName, hasSecondFactor, identity, legible, personName, tenantName, userName } from './sessions-login'
 import { searchAddress } from './sessions-search'
 
 interface SessionTableProps {
@@ -72,9 +72,9 @@ export function Person({ id, sessions }: { id: string; sessions: Session[] }) {
 export function Profiles({ of: sessions }: { of: Session[] }) {
   const named = sessions.find(({ name, email }) => name || email)
   const mixed = sessions.some(({ tenant_id: tenant }) => tenant !== named?.tenant_id)
-  const lines = sessions.flatMap(({ name, email, tenant_id: tenant }) => [name, email].flatMap((text) => {
+  const lines = sessions.flatMap((session) => [session.name, session.email].flatMap((text) => {
     if (!text) return []
-    if (mixed) return `${legible(text)} · ${tenant ? `tenant ${legible(tenant)}` : 'no tenant'}`
+    if (mixed) return `${legible(text)} · ${tenantName(session)}`
     return text === (named?.name || named?.email) ? [] : legible(text)
   }))
   return <>{[...new Set(lines)].map((line) => <p key={line} class="dim profile">{line}</p>)}</>

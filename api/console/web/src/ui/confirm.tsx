@@ -34,6 +34,8 @@ export function confirm(asked: Question): void {
 /** The place of the dialog; the shell has one. */
 export function ConfirmDialog() {
   const asked = question.value
+  // After a step back, a question about "this session" would seem to be about another one.
+  useEffect(() => addEventListener('popstate', () => (question.value = null)), [])
   return asked && <Dialog key={asked.title} {...asked} />
 }
 
@@ -64,7 +66,8 @@ function Dialog({ title, text, action, danger = false, preview, act, done }: Que
   }, [])
 
   const close = () => dialog.current?.close()
-  const run = async () => {
+  const run = async ({ detail: clicks }: MouseEvent) => {
+    if (clicks > 1) return // a double click would confirm a question that has only just appeared
     setState('acting')
     setFault('')
     try {
@@ -72,7 +75,7 @@ function Dialog({ title, text, action, danger = false, preview, act, done }: Que
       if (typeof result === 'string') {
         notify(result)
         close()
-      } else {
+      } else if (dialog.current?.open) {
         confirm(result)
       }
     } catch (cause) {
@@ -93,7 +96,7 @@ function Dialog({ title, text, action, danger = false, preview, act, done }: Que
         {fault && <p class="fault"><Mark level="fail" /> {fault}</p>}
       </div>
       <footer>
-        <Button onClick={close}>{state === 'refused' ? 'Close' : 'Cancel'}</Button>
+        <Button onClick={close}>{state === 'refused' || state === 'acting' ? 'Close' : 'Cancel'}</Button>
         {state !== 'refused' && (
           <Button kind={danger ? 'danger' : 'primary'} busy={state === 'acting'} disabled={state === 'checking'} onClick={run}>{action}</Button>
         )}
