@@ -29,8 +29,8 @@ const Step = 1 << 20
 // DefaultFloor is the space that files leave free if the mark is 0.
 const DefaultFloor = 16 << 20
 
-// freeingTime is how long a file system may take to report a deleted file's space as free.
-const freeingTime = 10 * time.Second
+// freeingTime is how long a file system may take to report a deleted file's space as free. btrfs commits every 30 seconds.
+const freeingTime = 45 * time.Second
 
 // Room is the space on one node's disk. A nil Room has no limits.
 type Room struct {
@@ -121,6 +121,9 @@ func (e *Error) Error() string {
 type Claim struct {
 	Room *Room
 	size int64
+	// budget is the most that free space and temporary files could add up to when the claim began. It's needed on btrfs, which
+	// reports written space as free until its next commit, even after an fsync.
+	budget int64
 }
 
 // Grow returns an *Error unless the file may grow to the given size.
@@ -129,8 +132,12 @@ func (c *Claim) Grow(size int64) error {
 		return nil
 	}
 	more := max(size-c.size, Step)
-	if f := c.Room.measureDisk(); f.Size > 0 && f.Free-more < f.Floor() {
-		return &Error{Written: c.size, Free: f.Free, Temporary: f.Temporary, Floor: f.Floor()}
+	f := c.Room.measureDisk()
+	if c.size == 0 {
+		c.budget = f.Free + f.Temporary + f.Freeing
+	}
+	if free := min(f.Free, c.budget-f.Temporary); f.Size > 0 && free-more < f.Floor() {
+		return &Error{Written: c.size, Free: free, Temporary: f.Temporary, Floor: f.Floor()}
 	}
 	c.size += more
 	c.Room.temporary.Add(more)
@@ -151,11 +158,12 @@ func (c *Claim) Release() {
 
 // File is a temporary file that is written once, and then read. It doesn't embed os.File, whose ReadFrom would bypass Write.
 type File struct {
-	io.ReadSeeker
-	file  *os.File
-	claim Claim
-	size  int64
-	sent  int // bytes since the last check of the free space
+	io.Reader
+	file   *os.File
+	claim  Claim
+	size   int64 // written so far
+	length int64 // of the file, which is ahead of the writes until Seek
+	sent   int   // bytes since the last check of the free space
 }
 
 // TempFile is like durable.TempFile, but the file counts as temporary, and stops at the floor.
@@ -164,7 +172,7 @@ func (r *Room) TempFile(dir string) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &File{ReadSeeker: file, file: file, claim: Claim{Room: r}}, nil
+	return &File{Reader: file, file: file, claim: Claim{Room: r}}, nil
 }
 
 // Write implements io.Writer.
@@ -173,11 +181,26 @@ func (f *File) Write(p []byte) (int, error) {
 	if err := f.claim.Grow(f.size); err != nil {
 		return 0, err
 	}
-	// XFS reserves up to twice the space for a file that grows by writes. The claim wouldn't cover that.
-	if err := f.file.Truncate(f.size); err != nil {
-		return 0, err
+	// XFS reserves up to twice the space for a file that grows by writes. The claim wouldn't cover that. It also waits for the
+	// disk at each Truncate, so the steps are large.
+	if f.size > f.length {
+		f.length = f.size + 16*Step
+		if err := f.file.Truncate(f.length); err != nil {
+			return 0, err
+		}
 	}
 	return f.file.Write(p)
+}
+
+// Seek implements io.Seeker. It first cuts the file to what was written.
+func (f *File) Seek(offset int64, whence int) (int64, error) {
+	if f.length > f.size {
+		f.length = f.size
+		if err := f.file.Truncate(f.length); err != nil {
+			return 0, err
+		}
+	}
+	return f.file.Seek(offset, whence)
 }
 
 // Send is Read for a receiver that may be slow. It fails before the disk fills up behind the file.

@@ -43,6 +43,29 @@ func TestTransfers_SaveRejectsOnlyWhatDoesNotFit(t *testing.T) {
 	}
 }
 
+// btrfs reports the same free space until its next commit.
+func TestTransfers_SaveStopsBeforeItsWritesShow(t *testing.T) {
+	for mib, fits := range map[int]bool{10: true, 11: false} {
+		a := newTransfers(t, 60)
+		a.cfg.Save = func(_ context.Context, w io.Writer) (_ session.Index, err error) {
+			for i := 0; i < mib && err == nil; i++ {
+				_, err = w.Write(make([]byte, 1<<20))
+			}
+			return session.Index{}, err
+		}
+		archive, err := a.Save(t.Context())
+		if (err == nil) != fits {
+			t.Fatalf("%d MiB: %v", mib, err)
+		}
+		if fits {
+			if read := must.Get(io.Copy(io.Discard, archive))(t); read != 10<<20 {
+				t.Errorf("the archive has %d bytes", read)
+			}
+			must.Do(t, archive.Close())
+		}
+	}
+}
+
 // The other nodes have no archive on their disks, so they keep accepting logins, which this node must store.
 func TestTransfers_DownloadEndsBeforeTheDiskIsFull(t *testing.T) {
 	for free, ends := range map[int64]bool{25: false, 24: true} {
