@@ -314,7 +314,7 @@ groups:
           severity: warning
         annotations:
           summary: "a scheduled backup on {{ $labels.instance }} failed"
-          description: "The node retries every minute. Its log shows the reason."
+          description: "The node retries every minute, and holdfast doctor shows the reason. If space is short, delete old backups, or move --snapshot-dir to a larger, separate disk."
           runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastarchivefailed
       - alert: HoldfastStateNotCompared
         expr: max by (job) (holdfast_cluster_state_hash_age_seconds) > 900 unless on (job) (min by (job) (holdfast_cluster_member_up) == 0)

@@ -915,7 +915,7 @@ tests:
           - exp_labels: {severity: warning, job: holdfast, instance: n1}
             exp_annotations:
               summary: "a scheduled backup on n1 failed"
-              description: "The node retries every minute. Its log shows the reason."
+              description: "The node retries every minute, and holdfast doctor shows the reason. If space is short, delete old backups, or move --snapshot-dir to a larger, separate disk."
               runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastarchivefailed
   - name: HoldfastArchiveFailed stays silent
     interval: 1m

@@ -172,7 +172,12 @@ func (r *Room) TempFile(dir string) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &File{Reader: file, file: file, claim: Claim{Room: r}}, nil
+	return r.Track(file), nil
+}
+
+// Track makes an empty file count as temporary until it's closed.
+func (r *Room) Track(file *os.File) *File {
+	return &File{Reader: file, file: file, claim: Claim{Room: r}}
 }
 
 // Write implements io.Writer.
@@ -216,7 +221,7 @@ func (f *File) Send(p []byte) (int, error) {
 	return n, err
 }
 
-// Close deletes the file.
+// Close ends the claim, and deletes the file if it came from TempFile.
 func (f *File) Close() error {
 	f.claim.Release()
 	return f.file.Close()

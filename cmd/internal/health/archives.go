@@ -14,6 +14,9 @@ const BackupDue = 48 * time.Hour
 
 const backupRemedy = "set --snapshot-schedule and --snapshot-dir on a node, or run holdfast snapshot save regularly; if a node has a schedule, read the logs"
 
+const failedBackupRemedy = "if its --snapshot-dir lacks space, delete old backups or use a larger, separate disk; " +
+	"otherwise, check the directory's owner, and read its log: "
+
 // WithSavedBackup revises the findings of Report if `holdfast snapshot save` has run recently, which the status doesn't show. Such a
 // backup doesn't make up for a schedule that is late, or for a node whose last backup failed.
 func WithSavedBackup(found []Finding, s clusterstatus.Status, saved, now time.Time) []Finding {
@@ -37,7 +40,7 @@ func archivesFound(s clusterstatus.Status, now time.Time) []Finding {
 			continue
 		}
 		if a.Failing {
-			return []Finding{Warning("archives", "check the free space and the owner of its --snapshot-dir, and read its log: "+CommandsFor(m.Runtime, m.ID).Log, "the last backup of %s failed", m.ID)}
+			return []Finding{Warning("archives", failedBackupRemedy+CommandsFor(m.Runtime, m.ID).Log, "the last backup of %s failed", m.ID)}
 		}
 		if a.ScheduleSeconds > 0 && (schedule == 0 || a.ScheduleSeconds < schedule) {
 			schedule = a.ScheduleSeconds

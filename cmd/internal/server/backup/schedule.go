@@ -2,11 +2,14 @@ package backup
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/storage/durable"
+	"github.com/holdfastdb/holdfast/storage/room"
 )
 
 const (
@@ -41,10 +45,13 @@ type Schedule struct {
 	folder folder
 	mount  datadir.ArchiveMount
 
+	freeBytes func(dir string) (int64, error)
+
 	asked chan chan struct{} // requests for an archive; Run closes the channel that it receives once the archive has begun
 	reads chan struct{}      // holds one value for each archive that is being read
 
 	running atomic.Bool // an archive is being written
+	crowded atomic.Bool // the last archive has replaced older ones early
 	last    atomic.Pointer[scheduled]
 	failing atomic.Pointer[failing] // nil if the last attempt succeeded
 	made    atomic.Uint64
@@ -61,7 +68,7 @@ func NewSchedule(cfg Config) (*Schedule, error) {
 		return nil, fmt.Errorf("snapshot-dir: %w", err)
 	}
 	return &Schedule{
-		cfg: cfg, folder: newFolder(dir), mount: datadir.ArchiveMount{DataDir: cfg.DataDir},
+		cfg: cfg, folder: newFolder(dir), mount: datadir.ArchiveMount{DataDir: cfg.DataDir}, freeBytes: datadir.FreeBytes,
 		asked: make(chan chan struct{}), reads: make(chan struct{}, maxArchiveReads),
 	}, nil
 }
@@ -200,20 +207,33 @@ func (s *Schedule) due(ctx context.Context, now time.Time) time.Duration {
 	if err != nil || len(kept) == 0 {
 		return 0 // s.write reports it if the folder cannot be read
 	}
+	last := latest(kept, now)
 	if s.newest() == nil {
-		s.last.Store(&scheduled{at: kept[0].at, bytes: kept[0].bytes, cluster: kept[0].state.Cluster})
+		s.last.Store(&scheduled{at: last.at, bytes: last.bytes, cluster: last.state.Cluster})
 	}
-	return max(0, min(s.cfg.Every, kept[0].at.Add(s.cfg.Every).Sub(now)))
+	return max(0, min(s.cfg.Every, last.at.Add(s.cfg.Every).Sub(now)))
 }
 
-// write makes one archive, and then deletes the oldest ones if there are more than s.cfg.Keep.
+// latest returns the archive that was written last. After a rollback of the data disk, it doesn't have the highest index.
+func latest(kept []keptArchive, now time.Time) keptArchive {
+	last := kept[0]
+	for _, a := range kept {
+		if a.at.After(last.at) && !a.at.After(now) {
+			last = a
+		}
+	}
+	return last
+}
+
+// write makes one archive, and then deletes the oldest ones if there are more than s.cfg.Keep, or than the data disk can spare.
 func (s *Schedule) write(ctx context.Context) error {
 	if err := s.prepare(ctx); err != nil {
 		return err
 	}
-	err := s.add(ctx)
-	// Delete old archives also after a failure. Perhaps they have filled the disk.
-	if old := s.retain(ctx); old != nil && err == nil {
+	disk := s.sharedDisk(ctx)
+	added, err := s.add(ctx, disk)
+	// Delete the surplus also after a failure. Perhaps it has filled the disk.
+	if old := s.retain(ctx, disk, added); old != nil && err == nil {
 		// Do not return this error. The new archive is good, and after an error the caller would soon write another one.
 		s.cfg.Logger.Error("could not delete an old backup", "dir", s.folder.path, "error", old)
 	}
@@ -247,21 +267,36 @@ func (s *Schedule) probe(ctx context.Context) error {
 	return s.discard(ctx, part)
 }
 
-// add writes an archive. If it fails, it leaves no file.
-func (s *Schedule) add(ctx context.Context) error {
+// add writes an archive, and returns its name. If it fails, it leaves no file. "disk" is nil for a folder on a separate disk.
+func (s *Schedule) add(ctx context.Context, disk *dataDisk) (string, error) {
 	began := time.Now()
 	part, err := s.create(ctx)
 	if err != nil {
-		return err
+		return "", err
 	}
-	at, size, digest, err := s.fill(ctx, part)
-	path := filepath.Join(s.folder.path, scheduledName(at, began, digest))
+	var file io.Seeker = part
+	var to io.Writer = folderFile{ctx: ctx, folder: s.folder, to: &spaceLimitedWriter{to: part, dir: s.folder.path, keepFree: s.cfg.KeepFree}}
+	if disk != nil {
+		temporary := s.cfg.Room.Track(part)
+		defer temporary.Close()
+		file, to = temporary, temporary
+	}
+	at, size, digest, err := s.fill(ctx, part, file, to)
+	if stopped, ok := errors.AsType[*room.Error](err); ok {
+		err = noRoomOnDataDisk("%v", stopped)
+	}
+	if err == nil && disk != nil {
+		older, unlisted := s.archives(ctx)
+		err = cmp.Or(unlisted, disk.admit(size, older))
+	}
+	name := scheduledName(at, began, digest)
+	path := filepath.Join(s.folder.path, name)
 	if err == nil {
 		err = s.folder.do(ctx, folderPatience, func() error { return os.Rename(part.Name(), path) })
 	}
 	if err != nil {
 		_ = s.discard(ctx, part) // if this fails, the next attempt deletes the file
-		return err
+		return "", err
 	}
 	s.made.Add(1)
 	s.last.Store(&scheduled{at: began, bytes: size, took: time.Since(began), cluster: at.Cluster})
@@ -274,7 +309,7 @@ func (s *Schedule) add(ctx context.Context) error {
 		// The archive is complete, so this is no reason to write another one.
 		s.cfg.Logger.Warn("a power cut may undo the creation of the newest backup", "file", path, "error", err)
 	}
-	return nil
+	return name, nil
 }
 
 // create creates the file for an unfinished archive. Each node always uses the same name, so that failed attempts leave one
@@ -297,14 +332,13 @@ func (s *Schedule) discard(ctx context.Context, part *os.File) error {
 }
 
 // fill writes an archive and reads it back, because older archives are deleted once this one exists. The digest is empty unless the
-// archive is encrypted.
-func (s *Schedule) fill(ctx context.Context, part *os.File) (at session.Index, size int64, digest string, err error) {
+// archive is encrypted. "file" and "to" wrap part, as writeArchive needs it.
+func (s *Schedule) fill(ctx context.Context, part *os.File, file io.Seeker, to io.Writer) (at session.Index, size int64, digest string, err error) {
 	save := s.cfg.Save
 	if len(s.cfg.Recipients) > 0 {
 		save = encrypting(save, s.cfg.Recipients, &digest)
 	}
-	limited := &spaceLimitedWriter{to: part, dir: s.folder.path, keepFree: s.cfg.KeepFree}
-	at, size, err = writeArchive(ctx, part, folderFile{ctx: ctx, folder: s.folder, to: limited}, save)
+	at, size, err = writeArchive(ctx, file, to, save)
 	if err != nil {
 		return at, 0, "", err
 	}
@@ -325,10 +359,18 @@ func (s *Schedule) fill(ctx context.Context, part *os.File) (at session.Index, s
 	return at, size, digest, nil
 }
 
-// retain deletes old archives.
-func (s *Schedule) retain(ctx context.Context) error {
+// retain deletes old archives. "added" is the name of the new one, or empty after a failure.
+func (s *Schedule) retain(ctx context.Context, disk *dataDisk, added string) error {
 	kept, err := s.archives(ctx)
 	old := s.surplus(kept)
+	if i := slices.IndexFunc(kept, func(a keptArchive) bool { return a.name == added }); i >= 0 && disk != nil {
+		early := disk.displaced(kept[i].bytes, slices.Concat(kept[:i], kept[i+1:]), old)
+		s.crowded.Store(len(early) > 0)
+		if len(early) > 0 {
+			s.cfg.Logger.Warn("deleting the oldest backups early, to leave disk space for logins", "backups", len(early), "remedy", dataDiskRemedy)
+		}
+		old = append(old, early...)
+	}
 	if err != nil || len(old) == 0 {
 		return err
 	}
@@ -342,18 +384,19 @@ func (s *Schedule) retain(ctx context.Context) error {
 
 // surplus returns the archives to delete, so that the newest s.cfg.Keep remain. Archives that another one has followed within half
 // an interval are counted separately: otherwise an operator who saves several times during an incident would delete the
-// archives from before it. The argument has the newest archive first.
+// archives from before it. So are those from after a rollback of the data disk, whose indexes are lower than those of earlier ones.
+// The argument has the highest index first.
 func (s *Schedule) surplus(kept []keptArchive) (old []keptArchive) {
 	var planned, additional int
 	var next time.Time // of the last one that counts as planned
 	for i, a := range kept {
 		count := &planned
-		if i > 0 && s.cfg.Every > 0 && next.Sub(a.at) < s.cfg.Every/2 {
+		if i > 0 && next.Sub(a.at) < s.cfg.Every/2 {
 			count = &additional
 		} else {
 			next = a.at
 		}
-		if *count++; *count > s.cfg.Keep {
+		if *count++; *count > s.cfg.Keep && a != latest(kept, time.Now()) {
 			old = append(old, a)
 		}
 	}

@@ -27,6 +27,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/snapshot"
 	"github.com/holdfastdb/holdfast/snapshot/encryption"
+	"github.com/holdfastdb/holdfast/storage/room"
 )
 
 const scheduleCluster = 0xfeed
@@ -188,6 +189,119 @@ func TestRetention_RunsAfterFailure(t *testing.T) {
 	}
 	if got := namesIn(t, dir); len(got) != 2 || !strings.Contains(got[0], "feed-3-") {
 		t.Errorf("kept: %v", got)
+	}
+}
+
+// After the data disk was rolled back, the folder has archives with higher indexes than the new ones.
+func TestSchedule_GoesOnAfterDiskRollback(t *testing.T) {
+	for name, c := range map[string]struct {
+		every, apart time.Duration // between new archives, and between the earlier ones
+		written      uint64
+		files        int
+	}{
+		"scheduled":          {every: time.Hour, apart: time.Hour, written: 3, files: 4},
+		"many on demand too": {every: time.Hour, apart: 20 * time.Minute, written: 3, files: 5},
+		"only on demand":     {apart: time.Hour, written: 2, files: 4},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			dir := t.TempDir()
+			for i := range 4 {
+				lost := session.Index{Cluster: scheduleCluster, Index: uint64(1000 - i)}
+				must.Do(t, os.WriteFile(filepath.Join(dir, scheduledName(lost, time.Now().Add(-time.Hour-time.Duration(i)*c.apart), "")), nil, 0o600))
+			}
+			s, _ := newTestSchedule(dir, c.every, 2)
+			save := s.cfg.Save
+			s.cfg.Save = func(ctx context.Context, w io.Writer) (session.Index, error) {
+				time.Sleep(5 * time.Minute)
+				return save(ctx, w)
+			}
+			if c.every == 0 {
+				must.Do(t, errors.Join(s.write(t.Context()), s.write(t.Context())))
+			} else {
+				scheduleFor(t, s, 2*time.Hour+32*time.Minute)
+			}
+			restarted, _ := newTestSchedule(dir, c.every, 2)
+			restarted.due(t.Context(), time.Now())
+			files, age := namesIn(t, dir), time.Since(restarted.Figures().Newest)
+			if s.made.Load() != c.written || len(files) != c.files || age > time.Hour {
+				t.Errorf("%s: %d written, the newest is %s old, and the files are %v", name, s.made.Load(), age, files)
+			}
+		})
+	}
+}
+
+func TestSchedule_LeavesRoomForLoginsOnTheDataDisk(t *testing.T) {
+	var empty bytes.Buffer
+	must.Do(t, testkit.EmptyArchive(&empty))
+	const mark, quarter = 100 << 20, 25 << 20
+	size := int64(empty.Len())
+	for name, c := range map[string]struct {
+		older             []int64 // the sizes of earlier archives
+		spare, table      int64   // spare is the free space above the mark
+		separate          bool
+		kept              int // after six attempts with a Keep of 4
+		rejected, crowded bool
+	}{
+		"plenty of room":             {spare: quarter + 4*size, kept: 4},
+		"room for two":               {spare: quarter + 2*size, kept: 2, crowded: true},
+		"a large table":              {spare: 2*quarter + 3*size, table: 8 * quarter, kept: 2, crowded: true},
+		"tight but stable":           {older: []int64{size, size, size, size}, kept: 4},
+		"tight, with fewer archives": {older: []int64{size, size, size}, kept: 3, crowded: true},
+		"tight, and archives grow":   {older: []int64{size / 2, size / 2, size / 2, size / 2, size}, kept: 3, crowded: true},
+		"the only archive grows":     {older: []int64{size - 1}, spare: 2, kept: 1, crowded: true},
+		"the first archive":          {spare: 2 * size, kept: 1, crowded: true},
+		"it takes the logins' room":  {older: []int64{1}, spare: size, kept: 1, rejected: true},
+		"no room to write it":        {older: []int64{size, size}, spare: -2 * quarter, kept: 2, rejected: true},
+		"a separate disk":            {separate: true, kept: 4},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			dir := t.TempDir()
+			for i, bytes := range c.older {
+				made := time.Now().Add(time.Duration(i-len(c.older)) * time.Hour)
+				path := filepath.Join(dir, scheduledName(session.Index{Cluster: scheduleCluster}, made, ""))
+				must.Do(t, os.WriteFile(path, make([]byte, bytes), 0o600))
+			}
+			used := func() int64 { return bytesOf(must.Get(archivesIn(dir))(t)) }
+			capacity, unfinished := mark+c.spare+used(), int64(0)
+			free := func() int64 { return capacity - used() - unfinished }
+
+			s, _ := newTestSchedule(dir, time.Hour, 4)
+			s.cfg.Room = &room.Room{
+				Mark: mark, Disk: func() (int64, int64) { return free(), 1 << 40 }, Table: func() (int64, int64) { return c.table, 0 },
+			}
+			s.freeBytes = func(string) (int64, error) { return free(), nil }
+			if c.separate {
+				s.freeBytes = func(string) (int64, error) { return 1 << 40, nil }
+			}
+			save := s.cfg.Save
+			s.cfg.Save = func(ctx context.Context, w io.Writer) (session.Index, error) {
+				at, err := save(ctx, w)
+				if unfinished = size; err == nil && !c.separate && s.cfg.Room.Measure().Short(false) {
+					t.Errorf("%s: logins stop during a backup", name)
+				}
+				unfinished = 0
+				return at, err
+			}
+			for range 6 {
+				err := s.write(t.Context())
+				if (err != nil) != c.rejected || err != nil && !strings.Contains(reasonOf(err), "move --snapshot-dir") {
+					t.Errorf("%s: %v", name, err)
+				}
+				time.Sleep(time.Hour)
+			}
+			if files := namesIn(t, dir); len(files) != c.kept || (len(s.Findings()) > 0) != c.crowded {
+				t.Errorf("%s: the files are %v, and the findings %v", name, files, s.Findings())
+			}
+		})
+	}
+}
+
+func TestDataDisk_AdmitsLargeArchiveThatLeavesEnough(t *testing.T) {
+	for spare, admitted := range map[int64]bool{2064: true, 2063: false} {
+		disk := dataDisk{mark: 256, spare: spare}
+		if err := disk.admit(2000, nil); (err == nil) != admitted {
+			t.Errorf("with %d to spare: %v", spare, err)
+		}
 	}
 }
 

@@ -22,19 +22,20 @@ func newTransfers(t *testing.T, freeMiB int64) *Transfers {
 	restore := func(context.Context, io.ReadSeeker, string) (session.RestoreOutcome, error) {
 		return session.RestoreOutcome{}, session.ErrDiskLow
 	}
-	return NewTransfers(Config{DataDir: t.TempDir(), Save: save, Logger: slog.New(slog.DiscardHandler)}, restore, &room.Room{
+	disk := &room.Room{
 		Mark:  100 << 20,
 		Disk:  func() (int64, int64) { return freeMiB << 20, 400 << 20 },
 		Table: func() (int64, int64) { return 160 << 20, 0 },
-	})
+	}
+	return NewTransfers(Config{DataDir: t.TempDir(), Room: disk, Save: save, Logger: slog.New(slog.DiscardHandler)}, restore)
 }
 
 func TestTransfers_SaveRejectsOnlyWhatDoesNotFit(t *testing.T) {
 	a := newTransfers(t, 52)
 	archive := must.Get(a.Save(t.Context()))(t)
-	during := a.room.Measure().Needed() >> 20
+	during := a.cfg.Room.Measure().Needed() >> 20
 	must.Do(t, archive.Close())
-	if after := a.room.Measure().Needed() >> 20; during != 418 || after != 420 {
+	if after := a.cfg.Room.Measure().Needed() >> 20; during != 418 || after != 420 {
 		t.Errorf("the node needs %d MiB during the download, and %d MiB after it", during, after)
 	}
 	_, err := newTransfers(t, 51).Save(t.Context())
@@ -72,7 +73,7 @@ func TestTransfers_DownloadEndsBeforeTheDiskIsFull(t *testing.T) {
 		a := newTransfers(t, 52)
 		archive := must.Get(a.Save(t.Context()))(t)
 		must.Get(archive.Read(make([]byte, 100)))(t)
-		a.room.Disk = func() (int64, int64) { return free << 20, 400 << 20 }
+		a.cfg.Room.Disk = func() (int64, int64) { return free << 20, 400 << 20 }
 		if _, err := io.Copy(io.Discard, archive); (err != nil) != ends {
 			t.Errorf("with %d MiB: %v", free, err)
 		}

@@ -1,0 +1,80 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/holdfastdb/holdfast/cmd/internal/health"
+	"github.com/holdfastdb/holdfast/session"
+	"github.com/holdfastdb/holdfast/storage/room"
+)
+
+// dataDisk is the data directory's disk just before an archive is written to it. There, archives compete with logins:
+//
+//   - An unfinished archive counts as a temporary file, so logins go on while it exists next to the older ones.
+//   - Once logins have little room to grow, the archives stop taking more: a new one replaces the oldest.
+//   - An archive is rejected only if it can't be written, or endangers logins even after replacing all the others.
+//
+// An archive is deleted only after a newer one has been verified.
+type dataDisk struct {
+	mark  int64 // the free space at which logins stop
+	spare int64 // the free space above the mark
+	table int64 // the bytes in use
+}
+
+// sharedDisk returns nil unless the folder takes its space from the data directory's disk. It compares the free space, because
+// btrfs subvolumes and ZFS datasets share theirs although their device numbers differ.
+func (s *Schedule) sharedDisk(ctx context.Context) *dataDisk {
+	before := s.cfg.Room.Measure()
+	free, err := try(ctx, s.folder, folderPatience, func() (int64, error) { return s.freeBytes(s.folder.path) })
+	now := s.cfg.Room.Measure()
+	if err != nil || now.Size == 0 || free < min(before.Free, now.Free)-room.Step || free > max(before.Free, now.Free)+room.Step {
+		return nil
+	}
+	mark := cmp.Or(now.Mark, room.DefaultFloor)
+	return &dataDisk{mark: mark, spare: now.Free + now.Temporary - mark, table: now.TableUsed}
+}
+
+// admit returns an error if a new archive of this size endangers logins: it leaves them little room, and less than it takes.
+func (d *dataDisk) admit(size int64, older []keptArchive) error {
+	if growth := size - bytesOf(older); growth > 0 && d.spare-growth < min(growth, d.mark/4) {
+		return noRoomOnDataDisk("not enough disk space: the backup would take %d of the %d MiB that are left for logins",
+			growth>>20+1, max(0, d.spare)>>20)
+	}
+	return nil
+}
+
+// displaced returns the archives that a new one replaces in addition to the surplus. "older" has the newest archive first.
+func (d *dataDisk) displaced(size int64, older, surplus []keptArchive) (early []keptArchive) {
+	wanted := max(d.mark/4, size+d.table/4) // for the next archive, and for the table to grow
+	growth := size - bytesOf(surplus)
+	for _, a := range slices.Backward(older) {
+		if growth > max(0, d.spare-wanted) && !slices.Contains(surplus, a) {
+			early, growth = append(early, a), growth-a.bytes
+		}
+	}
+	return early
+}
+
+func bytesOf(archives []keptArchive) (sum int64) {
+	for _, a := range archives {
+		sum += a.bytes
+	}
+	return sum
+}
+
+const dataDiskRemedy = "move --snapshot-dir off the data directory's disk, grow that disk, or delete old backups and other files from it"
+
+func noRoomOnDataDisk(format string, args ...any) error {
+	return session.ErrDiskLow.With(format+": "+dataDiskRemedy, args...)
+}
+
+// Findings returns a warning if the last archive has replaced older ones early.
+func (s *Schedule) Findings() []health.Finding {
+	if s == nil || !s.crowded.Load() {
+		return nil
+	}
+	return []health.Finding{health.Warning("archives", "move --snapshot-dir off the data directory's disk, grow that disk, or lower --snapshot-keep",
+		"it keeps fewer backups than --snapshot-keep, to leave disk space for logins")}
+}
