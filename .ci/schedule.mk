@@ -1,27 +1,33 @@
-# Which tests run side by side in `make test-all`, so that CI keeps two cores busy.
-.PHONY: test-all bench-and-chaos race-packages test-server
+# The stages of `make test-all`, and which tests run side by side, so that CI keeps two cores busy.
+.PHONY: test-all bench-and-chaos test-server stage-lint stage-tests stage-browsers stage-release stage-chaos
 
 SEPARATELY := $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
 CLIENT_TESTS := test-js test-frameworks test-client test-django test-python test-redis
 
-# Tests on real nodes often wait. So most of their steps have a target beside them that only computes, at low priority.
+# Tests on real nodes often wait, so several run at once. A target that only computes gets a low priority.
 # The chaos tests judge speed, so they run alone.
 TOGETHER = set -o pipefail; $(MAKE) -kw $(SEPARATELY) $(1) 2>&1 | .ci/failures-last
 nice-%:
 	@nice -n 19 $(MAKE) $*
 
-test-all: build ## Everyday: run the linters, and all tests, each once; installs the Debian packages that they need (scripts/ci-packages)
-	@$(MAKE) lint lint-new
-	@$(call TOGETHER,-j2 bench-and-chaos)
-	@$(call TOGETHER,-j4 test-console test-helm test-workflows e2e SHORT=1 nice-race-packages)
+# The checks that are cheap, or most likely to fail, come first.
+STAGES := lint tests browsers release chaos
+test-all: build ## Everyday: run the linters, and all tests, each once; STAGE=lint runs one stage; installs the Debian packages that they need
+	$(if $(filter-out $(STAGES),$(STAGE)),$(error There is no stage "$(STAGE)". Choose from: $(STAGES)))
+	@.ci/stages $(or $(STAGE),$(STAGES))
+
+stage-lint: test-workflows lint lint-new test-helm
+stage-tests: test-server
+stage-browsers:
+	@$(call TOGETHER,-j3 test-console e2e SHORT=1 nice-simulate FOR=0s ARGS=-failovers=1000)
 	@$(MAKE) e2e-django
-	@$(call TOGETHER,-j2 test-release nice-simulate test-site FOR=0s ARGS=-failovers=1000)
-	$(MAKE) test-server
+stage-release:
+	@$(call TOGETHER,-j2 test-release test-site)
+stage-chaos:
+	@$(call TOGETHER,-j2 bench-and-chaos)
 # With `make -j1`, the tests would inherit the pipe of the job server, and make would wait forever for a process that they leave behind.
 bench-and-chaos:
 	@for each in test-bench chaos-short soak; do $(MAKE) $$each || failed=1; done; test -z "$$failed"
-race-packages: # compiles what test-server will need
-	@CGO_ENABLED=1 $(GO) build -race ./api ./cluster
 
 test-server: build bin/gotestsum ## Test one part: test the server, with the race detector where goroutines share memory, and the clients
 	@.ci/test-side-by-side '$(MAKE) -k -j2 $(SEPARATELY) $(CLIENT_TESTS)' env $(RACE) --raw-command -- scripts/test-server $(LONG)

@@ -46,6 +46,24 @@ func TestCI_FailsIfTheTestsChangeACommittedFile(t *testing.T) {
 	}
 }
 
+func TestStages_StopAtFirstFailureAndEndWithSummary(t *testing.T) {
+	for stages, want := range map[string]string{
+		"lint tests chaos": `stage lint: \d+ s, passed\nstage tests: \d+ s, passed\nstage chaos: \d+ s, passed\nDONE 3 tests\n$`,
+		"lint bad tests":   `stage lint: \d+ s, passed\nstage bad: \d+ s, FAILED; to repeat it, run .ci/run bad\n$`,
+		"chaos":            `^stage chaos: \d+ s, passed\n$`,
+	} {
+		dir := t.TempDir()
+		write(t, filepath.Join(dir, "make"), `#!/bin/sh
+			[ $1 != stage-tests ] || echo DONE 3 tests >"$TEST_SUMMARY"; [ $1 != stage-bad ]`)
+		run := exec.CommandContext(t.Context(), "../.ci/stages", strings.Fields(stages)...)
+		run.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"))
+		out, err := run.CombinedOutput()
+		if (err != nil) != strings.Contains(stages, "bad") || !regexp.MustCompile(want).Match(out) {
+			t.Errorf("%s: %v, %s", stages, err, out)
+		}
+	}
+}
+
 func TestCIPackages_RetriesStalledGoDownloads(t *testing.T) {
 	for stalls, passes := range map[string]bool{"3": true, "4": false} {
 		dir := t.TempDir()

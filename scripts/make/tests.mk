@@ -70,4 +70,4 @@ test-docker: pack-js ## Test one part: build the images, and run both Compose fi
 
 test-workflows: export PATH := $(HOME)/.cache/holdfast/actionlint/bin:$(PATH)
 test-workflows: ## Test one part: lint the workflows in .github, and the scripts that publish releases
-	@scripts/ci-packages actionlint || { test "$$HOLDFAST_TOOLS" != required; exit; }; actionlint && shellcheck scripts/bench/pages/prepare .ci/failures-last scripts/flaky scripts/install-python deploy/render/start examples/next-django/on-render scripts/lint/run scripts/publish scripts/publish-packages scripts/test-arm64 scripts/test-docker .ci/test-side-by-side scripts/version
+	@scripts/ci-packages actionlint || { test "$$HOLDFAST_TOOLS" != required; exit; }; actionlint && shellcheck scripts/bench/pages/prepare .ci/failures-last .ci/stages scripts/flaky scripts/install-python deploy/render/start examples/next-django/on-render scripts/lint/run scripts/publish scripts/publish-packages scripts/test-arm64 scripts/test-docker .ci/test-side-by-side scripts/version
