@@ -8,8 +8,9 @@ import {
   type Session,
   type SessionProviderProps as ReactProviderProps,
 } from "@holdfast/react";
+import { useRouter as usePagesRouter } from "next/compat/router.js";
 import { useRouter } from "next/navigation.js";
-import { Fragment, useEffect, useRef, useState, type ReactNode } from "react";
+import { Fragment, useEffect, useRef, useState, useTransition, type ReactNode } from "react";
 import { configuredBasePath } from "./return-path.js";
 
 export {
@@ -59,7 +60,7 @@ export function SessionProvider({ session, fetch, children, ...props }: SessionP
   const { basePath = `${configuredBasePath()}/api/session` } = props;
   return (
     <ReactProvider {...props} basePath={basePath} session={rendered} fetch={firstRead?.fetch ?? fetch}>
-      <RenderedSession state={stateOf(rendered)} />
+      <RenderedSession state={stateOf(rendered)} source={session} />
       <UsersState>{children}</UsersState>
     </ReactProvider>
   );
@@ -106,16 +107,32 @@ function answeredByServer(send: typeof fetch = fetch): FirstRead {
 
 /**
  * Asks the server to render the page again when the browser's session changes and differs from the session with which
- * the page was rendered.
+ * the page was rendered. `source` is the provider's `session`, which each rendering on the server replaces.
  */
-function RenderedSession({ state: rendered }: { state: string | undefined }): null {
+function RenderedSession({ state: rendered, source }: { state: string | undefined; source: unknown }): null {
   const { status, session } = useSession();
   const router = useRouter();
+  const pagesRouter = usePagesRouter();
   const known = status === "loading" ? undefined : stateOf(session);
   const before = useRef(rendered);
+  const [isPending, startTransition] = useTransition();
+  const outdated = useRef<{ source: unknown }>(undefined);
+  useEffect(() => {
+    if (isPending) return;
+    // Next.js 15 discards a refresh if a navigation interrupts it, and keeps the previous user's layouts and pages.
+    if (outdated.current && outdated.current.source === source) router.refresh();
+    outdated.current = undefined;
+  }, [isPending]);
   useEffect(() => {
     if (known === undefined) return;
-    if (before.current !== undefined && known !== before.current && known !== rendered) router.refresh();
+    if (before.current !== undefined && known !== before.current && known !== rendered) {
+      // In the Pages Router, `refresh` reloads the browser's page. With a hash, `replace` would only scroll.
+      if (pagesRouter) void pagesRouter.replace(pagesRouter.asPath.split("#")[0]!, undefined, { scroll: false });
+      else {
+        outdated.current = { source };
+        startTransition(() => router.refresh());
+      }
+    }
     before.current = known;
     // Do not add `rendered` to the dependencies: if the server rendered a session older than the browser's, each
     // rendering would cause another one, in an endless loop.

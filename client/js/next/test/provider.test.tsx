@@ -2,6 +2,8 @@
 import { renewed } from "@holdfast/node/tokens";
 import type { Session } from "@holdfast/react";
 import { AppRouterContext, type AppRouterInstance } from "next/dist/shared/lib/app-router-context.shared-runtime.js";
+import { RouterContext } from "next/dist/shared/lib/router-context.shared-runtime.js";
+import type { NextRouter } from "next/router.js";
 import { readFileSync } from "node:fs";
 import { act } from "react";
 import { createRoot, type Root } from "react-dom/client";
@@ -86,12 +88,20 @@ test("if the server could not read the session, the browser asks", async () => {
 });
 
 test("what has changed elsewhere is rendered anew, once", async () => {
+  refresh.mockImplementation(() => root.render(page(ada(2))));
   await show(ada(1));
   await act(async () => void window.dispatchEvent(new Event("online")));
   expect(place.textContent).toBe("authenticated 2");
   expect(refresh).toHaveBeenCalledOnce();
-  await show(ada(2));
-  expect(refresh).toHaveBeenCalledOnce();
+});
+
+// Next.js 15 discards a refresh if a navigation begins before the response, as in `await signOut(); router.push("/")`.
+test("a refresh that renders nothing is repeated, once", async () => {
+  await show(ada(1));
+  fetch.mockImplementation(async () => new Response(null, { status: 401 }));
+  await act(async () => void window.dispatchEvent(new Event("online")));
+  expect(place.textContent).toBe("unauthenticated ");
+  expect(refresh).toHaveBeenCalledTimes(2);
 });
 
 test("below a basePath, the browser calls the routes there, and finds the login page", async () => {
@@ -118,6 +128,15 @@ test("below a basePath, the browser calls the routes there, and finds the login 
   await act(async () => place.querySelector("button")!.focus());
   expect(assign).toHaveBeenCalledWith("/shop/login?return_to=%2Fpay%3Fplan%3Dpro");
   vi.unstubAllEnvs();
+});
+
+test("in the Pages Router, whose refresh reloads the browser, a change only fetches the page's props again", async () => {
+  const replace = vi.fn();
+  const router = { asPath: "/cart?step=2#address", replace } as unknown as NextRouter;
+  await act(async () => root.render(<RouterContext value={router}>{page(ada(1))}</RouterContext>));
+  await act(async () => void window.dispatchEvent(new Event("online")));
+  expect(refresh).not.toHaveBeenCalled();
+  expect(replace.mock.calls).toEqual([["/cart?step=2", undefined, { scroll: false }]]);
 });
 
 test("what a user has typed is gone when the user leaves, and what a guest has typed survives a login", async () => {
