@@ -217,6 +217,20 @@ func TestServiceKeys_SameResponsesWithEveryLimitAndProtocol(t *testing.T) {
 	}
 }
 
+func TestTenantKey_SeesSavedLogoutWithoutLeader(t *testing.T) {
+	n := newTenantNode(t, nil)
+	token, _ := n.Login(`{"user_id":"u2","tenant_id":"acme","auth":{"issuer":"iss","subject":"u2","sid":"phone"}}`)
+	n.Sessions.Mu.Lock()
+	n.Sessions.Fail = session.ErrNoLeader
+	n.Sessions.Mu.Unlock()
+	if _, err := n.Sessions.RevokeLogin(t.Context(), session.RevokeLogin{Issuer: "iss", SID: "phone"}); err != session.ErrLogoutSaved {
+		t.Fatal(err)
+	}
+	for _, key := range []string{n.Service, n.key} {
+		n.Do("GET", "/api/sessions/current/", "", Bearer(key), Beside(token)).Want(401)
+	}
+}
+
 func TestTenantKey_WorksWithinOwnTenant(t *testing.T) {
 	n := newTenantNode(t, nil)
 	key, own := Bearer(n.key), Beside(n.own.token)

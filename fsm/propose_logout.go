@@ -100,7 +100,7 @@ func (s *Sessions) Revoke(ctx context.Context, c session.Revoke) (session.Outcom
 	// Callers report session.ErrSessionInvalid as a logout, so it must mean that the session has ended.
 	switch {
 	case own == nil || !c.Target.IsZero() || session.CodeOf(err) != session.CodeSessionInvalid:
-	case s.loggedOut(own.ID, own.Hash): // only this node knows of that logout
+	case s.LoggedOut(own.ID, own.Hash): // only this node knows of that logout
 		return session.Outcome{}, session.ErrNoLeader
 	case p.Code == format.CodeSessionInvalid:
 		// The token's grace period may have ended while the command was on its way. A read with that token ends the session.

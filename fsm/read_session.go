@@ -69,7 +69,7 @@ var dummyRecord = format.EncodeSession(&format.SessionRecord{Session: session.Se
 // may still return an older index.
 func (s *Sessions) find(ctx context.Context, id session.ID, hash *session.SecretHash, client session.Client, at session.Consistency) (session.View, bool, error) {
 	var v session.View
-	if hash != nil && s.loggedOut(id, *hash) {
+	if hash != nil && s.LoggedOut(id, *hash) {
 		return session.View{Index: s.machine.Index()}, false, nil
 	}
 	ok, err := s.lookupConfirmed(ctx, at, func(now session.Time) (seen lookupResult, err error) {
@@ -80,9 +80,9 @@ func (s *Sessions) find(ctx context.Context, id session.ID, hash *session.Secret
 	return v, ok, err
 }
 
-// loggedOut reports whether a saved logout ends the session of a token. That is certain even
+// LoggedOut reports whether a saved logout ends the session of a token. That is certain even
 // if this node lags behind: a later login of the session has given it another secret.
-func (s *Sessions) loggedOut(id session.ID, hash session.SecretHash) bool {
+func (s *Sessions) LoggedOut(id session.ID, hash session.SecretHash) bool {
 	if len(s.saved.list()) == 0 {
 		return false
 	}
@@ -173,7 +173,7 @@ func (s *Sessions) Introspect(ctx context.Context, q session.Introspect) (sessio
 			continue
 		}
 		hash := token.Hash()
-		if s.loggedOut(token.ID, hash) {
+		if s.LoggedOut(token.ID, hash) {
 			continue
 		}
 		var v session.View

@@ -64,6 +64,8 @@ type Config struct {
 type Sessions interface {
 	// ByID returns a live session by its public id, or session.ErrNotFound.
 	ByID(ctx context.Context, id session.ID, at session.Consistency) (session.View, error)
+	// LoggedOut reports whether a logout that this node has saved ends a token's session. It doesn't wait.
+	LoggedOut(id session.ID, hash session.SecretHash) bool
 	// Revoke ends the target session, or the caller's own if there is no target.
 	Revoke(ctx context.Context, r session.Revoke) (session.Outcome, error)
 	// Remember stores the response to a completed write. Recall returns it to a retry, and nil to any other request.

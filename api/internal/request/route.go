@@ -175,8 +175,9 @@ func (c *Call) limitToTenant() error {
 // limitSessions hides the sessions of other tenants, and decides nothing else. Only the handler knows whether an old token means a
 // theft, or whether a request for an ended session is a retry.
 func (c *Call) limitSessions() error {
-	if c.Caller.ValidToken {
-		if err := c.hideForeign(&c.Caller.Token.ID); err != nil {
+	// The handler rejects the token of a saved logout at once, whereas ByID would need a leader.
+	if token := &c.Caller.Token; c.Caller.ValidToken && !c.node.services.Sessions.LoggedOut(token.ID, token.Hash()) {
+		if err := c.hideForeign(&token.ID); err != nil {
 			return err
 		}
 	}
