@@ -104,6 +104,7 @@ class SessionMiddleware(middleware.SessionMiddleware):
         request.session.may_fail_to_save = True
 
     def process_view(self, request: HttpRequest, view: Callable[..., Any], *_: Any) -> None:
+        vars(request).pop("_holdfast_spared", None)  # the view's logout() also ends a middleware's new session
         # An asynchronous view cannot wait for the cluster when it reads request.user_session, so read the session now.
         if iscoroutinefunction(view) and "user_session" not in vars(request):
             was_used = guards.has_used_token(request)

@@ -322,6 +322,7 @@ def begin(
         )
     else:
         session = replace(user, body, headers, request)
+    plain._holdfast_spared = True  # by follow_logout
     session.remember = body.get("remember")  # an old cluster doesn't store it
     browser.give(request, session)
     plain._holdfast_logged_in = True
@@ -370,13 +371,17 @@ def signal_login(user: Model, request: Optional[HttpRequest]) -> None:
 
 def follow_logout(request: Optional[HttpRequest], **_: Any) -> None:
     """Receives ``user_logged_out``, and ends the request's token session. A frontend's session ends only if it has
-    authenticated the request.
+    authenticated the request, or if Django rejects its user.
     """
+    if hasattr(request, "_holdfast_spared"):  # a view may exchange Django's login for a token session
+        return
     session = getattr(request, "auth", None)
     if not isinstance(session, UserSession):
-        session = None if setting("SHARED_SESSIONS") else browser.session_of(request)
-    # A view may exchange Django's login for a token session, and then log the former out.
-    if session is not None and not hasattr(request, "_holdfast_logged_in"):
+        session = browser.session_of(request)
+        if session is not None and setting("SHARED_SESSIONS"):
+            return
+    # An inactive user's request has a token but no session.
+    if session is not None or hasattr(request, "user_session") and browser.token_of(request)[0]:
         SessionService.invalidate_session(session, request=request)
 
 

@@ -2,6 +2,7 @@
 
 import json
 from datetime import datetime, timedelta
+from typing import Callable
 from unittest import mock
 
 from django.contrib.auth import get_user_model, logout
@@ -40,6 +41,15 @@ class OwnBackend:
 class SuspendingBackend(ModelBackend):
     def user_can_authenticate(self, user: object) -> bool:
         return False
+
+
+def give_logins_a_token(get_response: Callable[..., HttpResponse]) -> Callable[..., HttpResponse]:
+    def middleware(request: HttpRequest) -> HttpResponse:
+        if request.user.is_authenticated and request.user_session is None:
+            SessionService.create_session(request.user, request=request)
+        return get_response(request)
+
+    return middleware
 
 
 class ServiceTests(TestCase):
@@ -466,6 +476,23 @@ class RestTests(TestCase):
         session = SessionService.create_session(self.ada, request=request)
         logout(request)
         self.assertTrue(is_live(session))
+
+    def test_djangos_logout_holds_for_an_inactive_user(self) -> None:
+        get_user_model().objects.update(is_active=False)
+        for path, is_shared in (("/logout/", False), ("/api/djangos-logout/", False), ("/api/djangos-logout/", True)):
+            with self.subTest(path, is_shared=is_shared), configured(SHARED_SESSIONS=is_shared):
+                session = frontend_login(self.ada.pk)
+                response = self.client.post(path, HTTP_COOKIE=f"holdfast={session.token}")
+                self.assertEqual((is_live(session), cookies_set(response)), (False, {"holdfast": ""}))
+
+    @modify_settings(MIDDLEWARE={"append": f"{__name__}.give_logins_a_token"})
+    def test_djangos_logout_ends_a_session_that_a_middleware_has_just_created(self) -> None:
+        self.client.force_login(self.ada)
+        self.client.post("/logout/")
+        self.assertEqual(SessionService.get_active_sessions(self.ada), [])
+
+    def test_djangos_logout_without_a_token_sets_no_token_cookie(self) -> None:
+        self.assertEqual(cookies_set(self.client.post("/logout/")), {})
 
     def test_a_session_that_ends_while_a_request_runs_is_over_for_it(self):
         self.browser.post("/api/login/")
