@@ -334,6 +334,8 @@ def begin(
 def replace(user: Any, body: Dict[str, Any], headers: Dict[str, Any], request: HttpRequest) -> UserSession:
     """Creates a session, and ends the browser's old one."""
     old = browser.session_of(request)
+    had_user = old is not None and old.user_id == body["user_id"] and bool(browser.shown_before_login(request))
+    browser.plain(request)._holdfast_had_user = had_user
     if old is not None and old.user_id in (None, body["user_id"]):
         headers = {**headers, "Holdfast-Session": old.token}
     elif old is not None:  # create() cannot replace the session of another user, so end that session first

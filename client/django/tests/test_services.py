@@ -317,6 +317,15 @@ class RestTests(TestCase):
         self.assertEqual(self.accepting(session), [])
         self.assertIn("/fresh/", self.accepting(SessionService.create_session("visitor", auth=just_now())))
 
+    def test_a_user_whose_second_login_fails_stays_logged_in(self) -> None:
+        self.browser.raise_request_exception = False
+        self.browser.post("/api/login/")
+        new_user("grace")
+        for name, status in (("ada", 200), ("grace", 401)):
+            with mock.patch("tests.urls.Response", side_effect=ZeroDivisionError), self.assertLogs("django.request"):
+                self.browser.post(f"/api/login/?user={name}")
+            self.assertEqual(self.browser.get("/api/me/").status_code, status)
+
     def test_a_browser_logs_in_with_a_cookie_and_writes_with_a_csrf_token(self):
         self.assertEqual(self.browser.post("/api/login/").status_code, 200)
         cookie = self.browser.cookies["holdfast"]
