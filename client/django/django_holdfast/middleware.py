@@ -134,7 +134,7 @@ class SessionMiddleware(middleware.SessionMiddleware):
             outage = getattr(request, "_holdfast_outage", None)
             response = unavailable(outage) if outage else super().process_response(request, response)
         except UnavailableError as error:
-            if request.session.modified:
+            if request.session.modified or getattr(request.session, "_has_changed", False):
                 response = unavailable(error)
             else:
                 logger.warning("a session was not extended: %s", error)

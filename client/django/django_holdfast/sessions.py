@@ -176,6 +176,7 @@ class SessionStore(SessionBase):
     _session_id: Optional[str] = None  # the session that the stored item is linked to
     _move: Optional[Dict[str, str]] = None  # during cycle_key, the fields of Holdfast-Login that name the old item
     _cycled: Optional[Tuple[str, Optional[_Login]]] = None  # the key from cycle_key, and the login from before
+    _loaded: Optional[str] = None  # the stored value, as this object has read it
     _moved = False  # whether the last write has also deleted the old item
 
     # Set by Holdfast's middleware, which handles a save that fails because the key was replaced. Django's own would
@@ -211,6 +212,11 @@ class SessionStore(SessionBase):
     @modified.setter
     def modified(self, value: bool) -> None:
         self._modified = value
+
+    @property
+    def _has_changed(self) -> bool:
+        """Whether the data differs from what was read. ``modified`` misses a change inside a list or a dict."""
+        return self._loaded is not None and self.decode(self._loaded) != self._session
 
     @property
     def _ended_with_old_id(self) -> bool:
@@ -306,7 +312,8 @@ class SessionStore(SessionBase):
             self._lose(self.session_key, self._login, self._session_id)
             self._session_key, self._is_stray = None, True
             return {}
-        data: Dict[str, Any] = self.decode(item.value.decode(errors="replace"))
+        self._loaded = item.value.decode(errors="replace")
+        data: Dict[str, Any] = self.decode(self._loaded)
         self._etag, self._session_id, self._login = item.etag, item.session_id, _login_in(data)
         return data
 

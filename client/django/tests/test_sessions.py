@@ -14,9 +14,11 @@ from django.contrib.auth import SESSION_KEY
 from django.contrib.sessions.backends.base import UpdateError
 from django.contrib.sessions.backends.db import SessionStore as DatabaseStore
 from django.contrib.sessions.exceptions import SessionInterrupted
-from django.test import SimpleTestCase, TestCase, override_settings
+from django.http import HttpResponse
+from django.test import RequestFactory, SimpleTestCase, TestCase, override_settings
 
 from django_holdfast.client import HoldfastError, Items, UnavailableError
+from django_holdfast.middleware import SessionMiddleware
 from django_holdfast.sessions import RENEWED_TTL, REPLACED, SessionStore, end_sessions, get_items, hashed
 
 from .runner import new_user
@@ -338,6 +340,15 @@ class SiteTests(TestCase):
                 answer = self.client.get("/public/")
         self.assertEqual((answer.status_code, list(answer.cookies), get.call_count), (503, [], 1))
         self.assertContains(self.client.get("/"), "ada")
+
+    @override_settings(SESSION_SAVE_EVERY_REQUEST=True)
+    def test_a_failed_save_is_reported_if_a_nested_value_has_changed(self) -> None:
+        cookie = f"sessionid={begin(cart=[]).session_key}"
+        for added, status in (([], 200), (["book"], 503)):
+            site = SessionMiddleware(lambda request, added=added: HttpResponse(request.session["cart"].extend(added)))
+            with mock.patch.object(SessionStore, "save", side_effect=UnavailableError("unreachable")):
+                with self.assertLogs("django_holdfast"):
+                    self.assertEqual(site(RequestFactory().get("/", HTTP_COOKIE=cookie)).status_code, status)
 
     def test_a_view_that_fails_after_a_key_change_keeps_the_login_as_it_was(self) -> None:
         self.client.raise_request_exception = False
