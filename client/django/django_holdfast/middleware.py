@@ -145,7 +145,8 @@ class SessionMiddleware(middleware.SessionMiddleware):
         except SessionInterrupted as error:
             if not getattr(request.session, "renewed", False) and request.session.modified:
                 response = response_for_exception(request, error)
-        if response.status_code >= 500 and getattr(getattr(request, "session", None), "_has_only_moved", False):
+        has_failed = response.status_code >= 500 or response.status_code == HTTPStatus.CONFLICT  # the session limit
+        if has_failed and getattr(getattr(request, "session", None), "_has_only_moved", False):
             _send_key(request, response)
         if getattr(getattr(request, "session", None), "_ended_with_old_id", False):
             response.cookies.pop(settings.SESSION_COOKIE_NAME, None)  # a deletion could undo a concurrent login

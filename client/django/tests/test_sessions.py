@@ -359,6 +359,19 @@ class SiteTests(TestCase):
             self.assertEqual(self.client.get("/failing/").status_code, 500)
         self.assertContains(self.client.get("/"), "ada")
 
+    def test_a_guest_keeps_their_data_if_the_session_limit_rejects_their_login(self) -> None:
+        self.client.cookies["sessionid"] = begin(cart="book").session_key
+        write = SessionStore._write
+
+        def reject_logins(session: SessionStore, data: dict, etag: object = None) -> bool:
+            if "_auth_user_id" in data:
+                raise HoldfastError("session_limit", status=409)
+            return write(session, data, etag)
+
+        with mock.patch.object(SessionStore, "_write", reject_logins), self.assertLogs("django_holdfast"):
+            response = self.client.post("/login/", {"username": "ada", "password": "countess"})
+        self.assertEqual((response.status_code, dict(self.client.session)), (409, {"cart": "book"}))
+
     def test_a_log_out_while_a_request_runs_holds(self):
         self.client.force_login(self.ada)
         answer = self.client.get("/slow/")  # the view changes the session, and ends it before the change is saved
