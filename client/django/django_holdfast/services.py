@@ -326,7 +326,7 @@ def begin(
     session.remember = body.get("remember")  # an old cluster doesn't store it
     browser.give(request, session)
     plain._holdfast_logged_in = True
-    if user is not None:
+    if user is not None or "CSRF_COOKIE" not in plain.META:  # a guest's open forms stay valid
         rotate_token(plain)  # gives the browser a new CSRF token, as Django's own login does
     return session
 

@@ -347,6 +347,11 @@ class RestTests(TestCase):
         SessionService.create_session(request=request)
         self.assertEqual(request.META["CSRF_COOKIE"], "of the open page")
 
+    def test_a_guest_without_a_csrf_token_gets_one(self) -> None:
+        request = self.client.get("/public/").wsgi_request
+        SessionService.create_session(request=request)
+        self.assertIn("CSRF_COOKIE", request.META)
+
     def test_a_page_of_another_site_cannot_log_its_visitor_in(self):
         mine = new_user("grace")
         self.browser.post("/api/login/?user=grace")
