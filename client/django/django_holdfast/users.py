@@ -113,8 +113,8 @@ def _matching(user_id: Any) -> Sequence[Any]:
     if not has_id(user_id):  # the query would match any user without an id
         return []
     try:
-        return get_user_model()._default_manager.filter(**{setting("USER_ID_FIELD"): user_id})
-    except (ValueError, TypeError, ValidationError):  # no user of this site can have this id
+        return list(get_user_model()._default_manager.filter(**{setting("USER_ID_FIELD"): user_id}))
+    except (ValueError, TypeError, OverflowError, ValidationError):  # no user of this site can have this id
         return []
 
 

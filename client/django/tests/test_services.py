@@ -304,6 +304,9 @@ class RestTests(TestCase):
             with self.subTest(backends), override_settings(AUTHENTICATION_BACKENDS=backends):
                 self.assertEqual("/fresh/" in self.accepting(session), is_accepted)
 
+    def test_a_user_id_may_be_too_large_for_the_database(self) -> None:
+        self.assertIn("/token/", self.accepting(frontend_login("108234567890123456789")))  # like Google's subjects
+
     def test_an_inactive_users_logout_holds(self):
         session = SessionService.create_session(self.ada)
         get_user_model().objects.update(is_active=False)
