@@ -106,6 +106,7 @@ def find_session() -> Session:
             raise RuntimeError("the application has no SessionManager: call SessionManager(app)")
         session = Session(manager.site, web_request(), manager._convert)
         session.is_answered = KEY in environ  # by add_headers
+        session.is_socket = hasattr(flask.request, "sid")  # from Flask-SocketIO
         environ[KEY] = session
     return cast(Session, environ[KEY])
 

@@ -146,6 +146,7 @@ class Session:
         self._arrived = time.monotonic()
         self.is_read = not self._token  # whether ``current`` is known without a call
         self.is_answered = False  # set by the adapter when the response has begun, and no cookie can be set any more
+        self.is_socket = False  # set by the adapter for an event of a socket, which has no response
         self._nonce = os.urandom(16).hex()
 
     def __repr__(self) -> str:
@@ -235,7 +236,7 @@ class Session:
         ``writable_keys`` replaces the site's ``browser_writable`` for this session, and needs feature level 6.
         ``app``, ``email``, ``groups``, and the login ``name`` are for forward authentication.
         """
-        self._expect_response()
+        self._expect_new_token()
         sessions, about, old = self._site.holdfast.sessions, self._about(), self._token
         is_late = user_id is None and (self._is_late or repeated.was_replaced(self._sign_ins(), old, self._arrived))
         login: Dict[str, Any] = {
@@ -305,7 +306,7 @@ class Session:
         """Records that the user has authenticated again, for pages that need a recent or a strong login. ``auth``
         describes the new login, for example ``{"acr": "aal2"}``.
         """
-        self._expect_response()
+        self._expect_new_token()
         return self._keep(self._site.holdfast.sessions.step_up(self._own_token(), auth, headers=self._about()))
 
     @_for_framework
@@ -325,7 +326,7 @@ class Session:
     @_for_framework
     def refresh(self) -> UserSession:
         """Gives the session a new token. Call this after a change of privileges."""
-        self._expect_response()
+        self._expect_new_token()
         return self._keep(self._site.holdfast.sessions.refresh(self._own_token(), rotate=True, headers=self._about()))
 
     @_for_framework
@@ -388,6 +389,12 @@ class Session:
     def _expect_response(self) -> None:
         if self.is_answered:
             raise RuntimeError("the response has begun, so the browser cannot get a cookie: change the session earlier")
+
+    def _expect_new_token(self) -> None:
+        """Raises an error if the browser would lose its session, because it can't get the new token."""
+        self._expect_response()
+        if self.is_socket and self._token in self._tokens and self.current is not None:
+            raise RuntimeError("a socket can't give the browser a new cookie: log in or refresh in an HTTP request")
 
     def _user(self) -> UserSession:
         """Returns the session. Raises a LoginRequired unless a user is logged in."""

@@ -65,6 +65,20 @@ class CacheTests(unittest.TestCase):
         self.assertEqual(len({asyncio.run(key(token)) for token in self.tokens.values()}), len(self.tokens))
 
 
+class SocketTests(unittest.TestCase):
+    def test_a_socket_cannot_replace_the_browsers_token(self) -> None:
+        app = flask.Flask("shop")
+        SessionManager(app, Site(connect(), insecure_cookies=True))
+        token = connect().sessions.create("ada").token
+        with app.test_request_context(headers={"Cookie": f"holdfast={token}"}):
+            vars(flask.request)["sid"] = "socket"  # as Flask-SocketIO does for each event
+            for change in (current_session.refresh, current_session.step_up, lambda: current_session.log_in("ada")):
+                self.assertRaisesRegex(RuntimeError, "socket", change)
+            self.assertEqual(current_session.update({"n": 1}).data, {"n": 1})
+            current_session.log_out()
+            self.assertEqual(current_session.update({"n": 2}).data, {"n": 2})  # a guest has no login to lose
+
+
 APP = """
 import sys, fastapi, flask
 from holdfast_client import Holdfast, Site, fastapi as for_fastapi, flask as for_flask
