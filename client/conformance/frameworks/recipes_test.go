@@ -28,7 +28,7 @@ var recipes = map[string]recipe{
 	"SvelteKit":    {[]string{"vite build", "svelte-check --fail-on-warnings"}, "build", postToOwnEndpoint},
 	"Nuxt":         {[]string{"nuxt prepare", "vue-tsc --build --noEmit", "nuxt build"}, ".output/server/index.mjs", nil},
 	"React Router": {[]string{"react-router typegen", "tsc", "react-router build"}, bin + "react-router-serve build/server/index.js", nil},
-	"Hono":         {[]string{"tsc"}, "src/index.ts", returnFetchedResponse},
+	"Hono":         {[]string{"tsc"}, "src/index.ts", func(t *testing.T, s *shop) { returnFetchedResponse(t, s); cacheInsideTheVisit(t, s) }},
 }
 
 // cook writes the files of a recipe into a new application, builds it, and returns its directory.
@@ -166,6 +166,14 @@ func returnFetchedResponse(t *testing.T, s *shop) {
 	r := s.browser(t).get("/relay?from=" + upstream.URL).want(200)
 	if !r.lists("Vary", "Accept-Language", "Cookie") || r.cookie() == nil || len(r.Cookies()) != 3 {
 		r.failf("want the upstream's headers and the session's")
+	}
+}
+
+func cacheInsideTheVisit(t *testing.T, s *shop) {
+	for _, user := range []string{newUser(), newUser()} {
+		b := s.browser(t)
+		b.get("/", page).submit("Log in", url.Values{"user": {user}, "password": {"lighthouse"}})
+		b.get("/cached").wantText(user, 1)
 	}
 }
 

@@ -4,3 +4,10 @@ app.get("/relay", async (c) => {
   await c.var.visit.signIn({ user_id: "ada" });
   return fetch(c.req.query("from")!);
 });
+
+import { cache } from "hono/cache";
+
+const stored = new Map<string, Response>(); // Node.js has no Cache API
+const pages = { match: (key: string) => stored.get(key)?.clone(), put: (key: string, page: Response) => stored.set(key, page) };
+Object.assign(globalThis, { caches: { open: () => pages } });
+app.get("/cached", cache({ cacheName: "pages", wait: true }), requireUser, (c) => c.text(c.var.user));
