@@ -73,7 +73,7 @@ export function visitOf<Data extends object>(
       throw forFramework(error, httpError);
     }
   };
-  return {
+  const visit: Visit<Data> = {
     auth: (options) => use(async (browser) => (await browser.read(options)).session),
     signIn: (create) => use((browser) => browser.signIn(create)),
     signOut: (how) => use((browser) => browser.signOut(how)),
@@ -95,6 +95,8 @@ export function visitOf<Data extends object>(
       return finished;
     },
   };
+  // Nuxt's cached functions make their keys from the arguments. Without this, all visits would have the same key.
+  return Object.assign(visit, { toJSON: () => ({ visit: crypto.randomUUID() }) });
 }
 
 /** SvelteKit, for example, throws instead of returning an address while it prerenders, or after a disconnect. */

@@ -104,3 +104,10 @@ test.each(logins.cases)("a login over http that browsers will forget is logged o
   expect(warn.mock.calls).toEqual(expected);
   warn.mockRestore();
 });
+
+test("a cache that makes its key from a function's arguments never confuses two visits", () => {
+  const sessions = site();
+  const [ada, bob] = ["ada", "bob"].map((token) => JSON.stringify(sessions.visit(visit(`__Host-holdfast=hfs_${token}`))));
+  expect(ada).not.toBe(bob);
+  expect(ada, "loggers serialize it, too").not.toContain("hfs_");
+});
