@@ -61,20 +61,36 @@ export function SessionProvider({ session, fetch, children, ...props }: SessionP
   return (
     <ReactProvider {...props} basePath={basePath} session={rendered} fetch={firstRead?.fetch ?? fetch}>
       <RenderedSession state={stateOf(rendered)} source={session} />
-      <UsersState>{children}</UsersState>
+      <UsersState passed={session} rendered={rendered}>{children}</UsersState>
     </ReactProvider>
   );
+}
+
+interface UsersStateProps {
+  /** The provider's `session`, which is a new value whenever the server has rendered the layout again. */
+  passed: SessionProviderProps["session"];
+  rendered: Session | null | undefined;
+  children?: ReactNode;
 }
 
 /**
  * Discards the state of its children when a user leaves. With Cache Components, that includes the hidden pages that
  * Next.js keeps for the back button, with everything that the user has typed. A guest's state survives a login.
+ *
+ * Until the server has rendered the page again, the children still get that user's props and may copy them into their
+ * new state. So that state is discarded, too, in the render that brings the new props. A later one would repeat the
+ * page's redirect, which crashes the router of Next.js 15.
  */
-function UsersState({ children }: { children?: ReactNode }): ReactNode {
+function UsersState({ passed, rendered, children }: UsersStateProps): ReactNode {
   const user = useSession().session?.user_id ?? null;
-  const [shown, setShown] = useState({ user, departures: 0 });
-  if (user !== shown.user) setShown({ user, departures: shown.departures + (shown.user === null ? 0 : 1) });
-  return <Fragment key={shown.departures}>{children}</Fragment>;
+  const [shown, setShown] = useState<{ user: string | null; key: number; outdated?: unknown }>({ user, key: 0 });
+  if (user !== shown.user) {
+    const outdated = rendered === undefined || rendered?.user_id === shown.user ? passed : undefined;
+    setShown(shown.user === null ? { ...shown, user } : { user, key: shown.key + 1, outdated });
+  } else if (shown.outdated && shown.outdated !== passed) {
+    setShown({ user, key: shown.key + 1 });
+  }
+  return <Fragment key={shown.key}>{children}</Fragment>;
 }
 
 interface FirstRead {
@@ -126,9 +142,10 @@ function RenderedSession({ state: rendered, source }: { state: string | undefine
   useEffect(() => {
     if (known === undefined) return;
     if (before.current !== undefined && known !== before.current && known !== rendered) {
-      // In the Pages Router, `refresh` reloads the browser's page. With a hash, `replace` would only scroll.
-      if (pagesRouter) void pagesRouter.replace(pagesRouter.asPath.split("#")[0]!, undefined, { scroll: false });
-      else {
+      // In the Pages Router, `refresh` reloads the document. Only a URL with a fragment needs that: `replace` would just scroll.
+      if (pagesRouter && !pagesRouter.asPath.includes("#")) {
+        void pagesRouter.replace(pagesRouter.asPath, undefined, { scroll: false });
+      } else {
         outdated.current = { source };
         startTransition(() => router.refresh());
       }

@@ -5,7 +5,7 @@ import { AppRouterContext, type AppRouterInstance } from "next/dist/shared/lib/a
 import { RouterContext } from "next/dist/shared/lib/router-context.shared-runtime.js";
 import type { NextRouter } from "next/router.js";
 import { readFileSync } from "node:fs";
-import { act } from "react";
+import { act, useState } from "react";
 import { createRoot, type Root } from "react-dom/client";
 import { renderToString } from "react-dom/server";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
@@ -130,13 +130,16 @@ test("below a basePath, the browser calls the routes there, and finds the login 
   vi.unstubAllEnvs();
 });
 
-test("in the Pages Router, whose refresh reloads the browser, a change only fetches the page's props again", async () => {
+test.for([
+  { asPath: "/cart?step=2", replaces: [["/cart?step=2", undefined, { scroll: false }]], reloads: false },
+  { asPath: "/cart#address", replaces: [], reloads: true },
+])("in the Pages Router, a change reloads the document only if it must: $asPath", async ({ asPath, replaces, reloads }) => {
   const replace = vi.fn();
-  const router = { asPath: "/cart?step=2#address", replace } as unknown as NextRouter;
+  const router = { asPath, replace } as unknown as NextRouter;
   await act(async () => root.render(<RouterContext value={router}>{page(ada(1))}</RouterContext>));
   await act(async () => void window.dispatchEvent(new Event("online")));
-  expect(refresh).not.toHaveBeenCalled();
-  expect(replace.mock.calls).toEqual([["/cart?step=2", undefined, { scroll: false }]]);
+  expect(refresh.mock.calls.length > 0).toBe(reloads);
+  expect(replace.mock.calls).toEqual(replaces);
 });
 
 test("what a user has typed is gone when the user leaves, and what a guest has typed survives a login", async () => {
@@ -164,6 +167,28 @@ test("what a user has typed is gone when the user leaves, and what a guest has t
   input().value = "bob's";
   await as(null, "5");
   expect(input().value).toBe("");
+});
+
+test.for<[string, (session: Session | null) => SessionProviderProps["session"]]>([
+  ["awaited", (session) => session],
+  ["promised", async (session) => session],
+])("state that comes from a user's props is gone after a logout, if the session is %s", async ([, pass]) => {
+  const Copy = ({ initial }: { initial: string }): string => useState(initial)[0];
+  const render = (session: Session | null) =>
+    act(async () =>
+      root.render(
+        <AppRouterContext value={{ refresh } as unknown as AppRouterInstance}>
+          <SessionProvider session={pass(session)} fetch={fetch}>
+            <Copy initial={session?.user_id ?? "guest"} />
+          </SessionProvider>
+        </AppRouterContext>,
+      ),
+    );
+  await render(ada(1));
+  fetch.mockImplementation(async () => new Response(null, { status: 401 }));
+  await act(async () => void window.dispatchEvent(new Event("online")));
+  await render(null);
+  expect(place.textContent).toBe("guest");
 });
 
 describe("the reference's recipe for a JWT in the browser", () => {
