@@ -125,22 +125,27 @@ function answeredByServer(send: typeof fetch = fetch): FirstRead {
  * Asks the server to render the page again when the browser's session changes and differs from the session with which
  * the page was rendered. `source` is the provider's `session`, which each rendering on the server replaces.
  */
-function RenderedSession({ state: rendered, source }: { state: string | undefined; source: unknown }): null {
+function RenderedSession(
+  { state: rendered, source }: { state: string | undefined; source: SessionProviderProps["session"] },
+): null {
   const { status, session } = useSession();
   const router = useRouter();
   const pagesRouter = usePagesRouter();
   const known = status === "loading" ? undefined : stateOf(session);
   const before = useRef(rendered);
+  const isNavigating = useIsNavigating();
   const [isPending, startTransition] = useTransition();
   const outdated = useRef<{ source: unknown }>(undefined);
   useEffect(() => {
-    if (isPending) return;
+    if (isPending || !outdated.current) return;
     // Next.js 15 discards a refresh if a navigation interrupts it, and keeps the previous user's layouts and pages.
-    if (outdated.current && outdated.current.source === source) router.refresh();
+    if (outdated.current.source === source) router.refresh();
+    // The new rendering may also come from an earlier refresh, which was sent before a login's cookie had arrived.
+    else Promise.resolve(source).then((shown) => shown?.id !== session?.id && router.refresh(), () => {});
     outdated.current = undefined;
   }, [isPending]);
   useEffect(() => {
-    if (known === undefined) return;
+    if (known === undefined || isNavigating) return;
     if (before.current !== undefined && known !== before.current && known !== rendered) {
       // In the Pages Router, `refresh` reloads the document. Only a URL with a fragment needs that: `replace` would just scroll.
       if (pagesRouter && !pagesRouter.asPath.includes("#")) {
@@ -148,13 +153,31 @@ function RenderedSession({ state: rendered, source }: { state: string | undefine
       } else {
         outdated.current = { source };
         startTransition(() => router.refresh());
+        // Logins and logouts often end with `router.push("/"); router.refresh()`. The router of Next.js 15 then hangs,
+        // unless another action waits behind the refresh that the navigation discards.
+        if (!pagesRouter && known.split(".")[0] !== before.current.split(".")[0]) router.refresh();
       }
     }
     before.current = known;
     // Do not add `rendered` to the dependencies: if the server rendered a session older than the browser's, each
     // rendering would cause another one, in an endless loop.
-  }, [known, router]);
+  }, [known, router, isNavigating]);
   return null;
+}
+
+/** Reports whether the Pages Router is loading a page. Its `replace` would cancel that. */
+function useIsNavigating(): boolean {
+  const events = usePagesRouter()?.events;
+  const [isNavigating, setIsNavigating] = useState(false);
+  useEffect(() => {
+    const removers = (["routeChangeStart", "routeChangeComplete", "routeChangeError"] as const).map((type) => {
+      const listener = (): void => setIsNavigating(type === "routeChangeStart");
+      events?.on(type, listener);
+      return () => events?.off(type, listener);
+    });
+    return () => removers.forEach((remove) => remove());
+  }, [events]);
+  return isNavigating;
 }
 
 const stateOf = (session: Session | null | undefined): string | undefined =>

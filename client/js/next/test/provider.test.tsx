@@ -4,6 +4,7 @@ import type { Session } from "@holdfast/react";
 import { AppRouterContext, type AppRouterInstance } from "next/dist/shared/lib/app-router-context.shared-runtime.js";
 import { RouterContext } from "next/dist/shared/lib/router-context.shared-runtime.js";
 import type { NextRouter } from "next/router.js";
+import { EventEmitter } from "node:events";
 import { readFileSync } from "node:fs";
 import { act, useState } from "react";
 import { createRoot, type Root } from "react-dom/client";
@@ -98,9 +99,24 @@ test("what has changed elsewhere is rendered anew, once", async () => {
 // Next.js 15 discards a refresh if a navigation begins before the response, as in `await signOut(); router.push("/")`.
 test("a refresh that renders nothing is repeated, once", async () => {
   await show(ada(1));
+  await act(async () => void window.dispatchEvent(new Event("online")));
+  expect(place.textContent).toBe("authenticated 2");
+  expect(refresh).toHaveBeenCalledTimes(2);
+});
+
+test("a refresh is repeated if the page was rendered with another session", async () => {
+  refresh.mockImplementationOnce(() => root.render(page(null)));
+  await show(ada(1));
+  await act(async () => void window.dispatchEvent(new Event("online")));
+  expect(refresh).toHaveBeenCalledTimes(2);
+});
+
+// Otherwise, Next.js 15 never runs the application's own refresh in `router.push("/"); router.refresh()`, and hangs.
+test("after a logout, a second refresh waits behind the first", async () => {
+  refresh.mockImplementation(() => root.render(page(null)));
+  await show(ada(1));
   fetch.mockImplementation(async () => new Response(null, { status: 401 }));
   await act(async () => void window.dispatchEvent(new Event("online")));
-  expect(place.textContent).toBe("unauthenticated ");
   expect(refresh).toHaveBeenCalledTimes(2);
 });
 
@@ -140,6 +156,24 @@ test.for([
   await act(async () => void window.dispatchEvent(new Event("online")));
   expect(refresh.mock.calls.length > 0).toBe(reloads);
   expect(replace.mock.calls).toEqual(replaces);
+});
+
+test.for([
+  { end: "routeChangeComplete", version: 2, replaces: 0 },
+  { end: "routeChangeComplete", version: 1, replaces: 1 },
+  { end: "routeChangeError", version: 1, replaces: 1 },
+])("in the Pages Router, a change waits for a navigation: %o", async ({ end, version, replaces }) => {
+  const replace = vi.fn();
+  const events = new EventEmitter();
+  const router = { asPath: "/cart", replace, events } as unknown as NextRouter;
+  const render = (session: Session) => root.render(<RouterContext value={router}>{page(session)}</RouterContext>);
+  await act(async () => render(ada(1)));
+  await act(async () => void events.emit("routeChangeStart"));
+  await act(async () => void window.dispatchEvent(new Event("online")));
+  expect(replace).not.toHaveBeenCalled();
+  await act(async () => render(ada(version)));
+  await act(async () => void events.emit(end));
+  expect(replace).toHaveBeenCalledTimes(replaces);
 });
 
 test("what a user has typed is gone when the user leaves, and what a guest has typed survives a login", async () => {
