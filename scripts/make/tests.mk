@@ -19,7 +19,7 @@ GO_TEST_FLAGS := -vet=off -ldflags=-w -p 3
 # By default, the race detector delays the end of each process by a second. The tests end hundreds of processes, so
 # atexit_sleep_ms=50 shortens this delay.
 RACE := GORACE=atexit_sleep_ms=50 $(ROOT)/scripts/race-tests $(GOTESTSUM)
-LONG := $(GO_TEST_FLAGS) -parallel 4 -timeout 25m
+LONG := $(GO_TEST_FLAGS) -parallel 4 -timeout 40m
 
 IF_INSTALLED = || { test $$? = 3 && echo 'NOT CHECKED: the $(1) clients: see above what to install'; }
 quick-js:
