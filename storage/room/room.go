@@ -186,8 +186,8 @@ func (f *File) Write(p []byte) (int, error) {
 	if err := f.claim.Grow(f.size); err != nil {
 		return 0, err
 	}
-	// XFS reserves up to twice the space for a file that grows by writes. The claim wouldn't cover that. It also waits for the
-	// disk at each Truncate, so the steps are large.
+	// Extend the file before writing. If a write extends it, XFS reserves up to twice its size, which is more than we claimed.
+	// Each Truncate on XFS waits for the disk, so extend the file in large steps.
 	if f.size > f.length {
 		f.length = f.size + 16*Step
 		if err := f.file.Truncate(f.length); err != nil {

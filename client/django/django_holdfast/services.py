@@ -322,7 +322,7 @@ def begin(
         )
     else:
         session = replace(user, body, headers, request)
-    plain._holdfast_spared = True  # by follow_logout
+    plain._holdfast_spared = True  # a logout() later in this view must not end the new session
     session.remember = body.get("remember")  # an old cluster doesn't store it
     browser.give(request, session)
     plain._holdfast_logged_in = True

@@ -302,7 +302,7 @@ inChromium('sessions on three real nodes', () => {
 
     await staff.press('Log everyone out')
     await staff.press('Count the sessions')
-    // The second click lands on the next dialog's button.
+    // The second click of a double click on "Count the sessions" hits this button. It must not confirm the logout.
     await dialog.getByRole('button', { name: 'Log them out' }).dispatchEvent('click', { detail: 2 })
     await page.goBack()
     await dialog.waitFor({ state: 'detached' })

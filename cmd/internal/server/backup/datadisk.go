@@ -10,7 +10,8 @@ import (
 	"github.com/holdfastdb/holdfast/storage/room"
 )
 
-// dataDisk is the data directory's disk just before an archive is written to it. There, archives compete with logins:
+// dataDisk describes the space on a disk that has both the data directory and the archives. It's measured before each new
+// archive. Logins stop if archives fill that disk, so these rules apply:
 //
 //   - An unfinished archive counts as a temporary file, so logins go on while it exists next to the older ones.
 //   - Once logins have little room to grow, the archives stop taking more: a new one replaces the oldest.
@@ -23,8 +24,9 @@ type dataDisk struct {
 	table int64 // the bytes in use
 }
 
-// sharedDisk returns nil unless the folder takes its space from the data directory's disk. It compares the free space, because
-// btrfs subvolumes and ZFS datasets share theirs although their device numbers differ.
+// sharedDisk measures the data directory's disk if the backup folder is on it, and otherwise returns nil. Two folders count as
+// being on one disk if they report the same free space. Device numbers can't tell: btrfs subvolumes and ZFS datasets have
+// their own numbers, but share their space.
 func (s *Schedule) sharedDisk(ctx context.Context) *dataDisk {
 	before := s.cfg.Room.Measure()
 	free, err := try(ctx, s.folder, folderPatience, func() (int64, error) { return s.freeBytes(s.folder.path) })
@@ -70,7 +72,7 @@ func noRoomOnDataDisk(format string, args ...any) error {
 	return session.ErrDiskLow.With(format+": "+dataDiskRemedy, args...)
 }
 
-// Findings returns a warning if the last archive has replaced older ones early.
+// Findings returns a warning if the last backup had to delete older ones to leave disk space for logins.
 func (s *Schedule) Findings() []health.Finding {
 	if s == nil || !s.crowded.Load() {
 		return nil

@@ -225,7 +225,7 @@ func latest(kept []keptArchive, now time.Time) keptArchive {
 	return last
 }
 
-// write makes one archive, and then deletes the oldest ones if there are more than s.cfg.Keep, or than the data disk can spare.
+// write makes one archive. It then deletes the oldest ones if there are more than s.cfg.Keep, or if logins need their space.
 func (s *Schedule) write(ctx context.Context) error {
 	if err := s.prepare(ctx); err != nil {
 		return err
@@ -384,8 +384,8 @@ func (s *Schedule) retain(ctx context.Context, disk *dataDisk, added string) err
 
 // surplus returns the archives to delete, so that the newest s.cfg.Keep remain. Archives that another one has followed within half
 // an interval are counted separately: otherwise an operator who saves several times during an incident would delete the
-// archives from before it. So are those from after a rollback of the data disk, whose indexes are lower than those of earlier ones.
-// The argument has the highest index first.
+// archives from before it. Archives written after a rollback of the data disk are also counted separately, because their indexes
+// are lower than those of older archives. "kept" must be sorted by index, highest first.
 func (s *Schedule) surplus(kept []keptArchive) (old []keptArchive) {
 	var planned, additional int
 	var next time.Time // of the last one that counts as planned
