@@ -86,10 +86,6 @@ def set_cookie(request, response):
     if not hasattr(request, "_holdfast_cookie"):
         return
     session = request._holdfast_cookie
-    # A user who was already logged in needs the cookie, because their old token no longer works.
-    is_new_user = hasattr(request, "_holdfast_logged_in") and not getattr(request, "_holdfast_had_user", False)
-    if session and response.status_code >= 500 and is_new_user:
-        return  # Django doesn't save such a login either: the view's transaction may have rolled back
     # The session was created or refreshed just now, so ``last_active_at`` is the current time. The clock of this
     # machine is not used, because it may be wrong.
     age = session.absolute_expires_at - session.last_active_at if session else timedelta()

@@ -22,7 +22,7 @@ from .client.errors import is_rejection
 from .conf import setting
 from .models import UserSession
 from .requirements import IMPERSONATED, Refusal, respond
-from .services import SessionService
+from .services import SessionService, withhold_login
 
 try:
     from asgiref.sync import iscoroutinefunction
@@ -143,7 +143,7 @@ class SessionMiddleware(middleware.SessionMiddleware):
                 raise
             response = self.process_exception(request, error)
         except SessionInterrupted as error:
-            if not getattr(request.session, "renewed", False) and request.session.modified:
+            if not getattr(request.session, "renewed", False) and _may_have_changed(request.session):
                 response = response_for_exception(request, error)
         has_failed = response.status_code >= 500 or response.status_code == HTTPStatus.CONFLICT  # the session limit
         if has_failed and getattr(getattr(request, "session", None), "_has_only_moved", False):
@@ -154,6 +154,8 @@ class SessionMiddleware(middleware.SessionMiddleware):
             # Django before 5.2.14 omits ``Vary: Cookie`` with SESSION_SAVE_EVERY_REQUEST. A cache could then send the
             # cookie to other users.
             patch_vary_headers(response, ("Cookie",))
+        if response.status_code >= 500:
+            withhold_login(request)
         # If the request's session has ended, its cookie is not deleted. The browser may have logged in again
         # concurrently, and this response, if it arrived last, would delete the new cookie.
         browser.set_cookie(request, response)
@@ -163,6 +165,11 @@ class SessionMiddleware(middleware.SessionMiddleware):
         if guards.has_used_token(request):
             patch_vary_headers(response, guards.TOKEN_HEADERS)
         return response
+
+
+def _may_have_changed(session: Any) -> bool:
+    """Reports whether a failed save may lose data. Other engines can't tell whether a nested value has changed."""
+    return session.modified or getattr(session, "_has_changed", True)
 
 
 def _send_key(request: HttpRequest, response: HttpResponse) -> None:

@@ -13,13 +13,16 @@ method with the parameter ``keep`` or ``current``, which is the caller's own ses
 import json
 import logging
 import re
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from contextvars import copy_context
 from datetime import timedelta
 from typing import Any, Dict, Iterable, List, Optional, Union
 
 from django.contrib.auth.signals import user_logged_in
 from django.contrib.sessions.backends.base import SessionBase
-from django.core.exceptions import ImproperlyConfigured
+from django.core.exceptions import ImproperlyConfigured, SynchronousOnlyOperation
+from django.db import DatabaseError, connections
 from django.db.models import Model
 from django.http import HttpRequest
 from django.middleware.csrf import rotate_token
@@ -283,10 +286,24 @@ def is_barred(session: UserSession) -> bool:
         user = session.user
     except (ImproperlyConfigured, LookupError):  # a site without users, or without a database
         return False
+    except SynchronousOnlyOperation:
+        return _is_barred_in_thread(session)
+    except DatabaseError:
+        if users.have_table():
+            raise
+        user = None
     if user is None:  # another service's user may never have existed here
         return session.user_id is not None and passwords.has_user_here(session)
     # The backends may be meant only for staff, so they can reject only a user whom they accepted at the login.
     return not users.may_authenticate(user) or passwords.was_accepted(session) and users.is_rejected(user)
+
+
+def _is_barred_in_thread(session: UserSession) -> bool:
+    """Like ``is_barred``, for a caller on an event loop, where Django allows no queries."""
+    with ThreadPoolExecutor(1) as thread:
+        barred = thread.submit(copy_context().run, is_barred, session)
+        thread.submit(connections.close_all)
+    return barred.result()
 
 
 def begin(
@@ -334,13 +351,31 @@ def begin(
 def replace(user: Any, body: Dict[str, Any], headers: Dict[str, Any], request: HttpRequest) -> UserSession:
     """Creates a session, and ends the browser's old one."""
     old = browser.session_of(request)
-    had_user = old is not None and old.user_id == body["user_id"] and bool(browser.shown_before_login(request))
-    browser.plain(request)._holdfast_had_user = had_user
+    if browser.shown_before_login(request):
+        browser.plain(request)._holdfast_replaced = old
     if old is not None and old.user_id in (None, body["user_id"]):
         headers = {**headers, "Holdfast-Session": old.token}
     elif old is not None:  # create() cannot replace the session of another user, so end that session first
         SessionService.invalidate_session(old)
     return create(user, body, headers)
+
+
+def withhold_login(request: HttpRequest) -> None:
+    """Keeps a failed request from logging its browser in, as Django does: the view's transaction may have rolled back.
+
+    The old token no longer works. So a user who was already logged in gets the new one, and a guest gets their data back.
+    """
+    new, old = getattr(request, "_holdfast_cookie", None), getattr(request, "_holdfast_replaced", None)
+    if not new or not hasattr(request, "_holdfast_logged_in") or old and old.user_id == new.user_id:
+        return
+    del request._holdfast_cookie
+    if old and old.user_id is None and old.data:
+        body = {name: getattr(old, name) for name in ("user_id", "data", "tenant_id", "writable_keys", "remember")}
+        body["absolute_timeout"] = calls.duration(old.absolute_expires_at - old.created_at)
+        try:
+            browser.give(request, create(None, body, browser.described(request)))
+        except HoldfastError as error:
+            logger.warning("a guest's data was lost after a failed login: %s", error)
 
 
 def create(user: Any, body: Dict[str, Any], headers: Dict[str, Any]) -> UserSession:
@@ -371,20 +406,25 @@ def signal_login(user: Model, request: Optional[HttpRequest]) -> None:
             logger.warning("%r failed for a login without a request: %r", receiver, outcome)
 
 
-def follow_logout(request: Optional[HttpRequest], **_: Any) -> None:
+def follow_logout(request: Optional[HttpRequest], user: Any = None, **_: Any) -> None:
     """Receives ``user_logged_out``, and ends the request's token session. A frontend's session ends only if it has
-    authenticated the request, or if Django rejects its user.
+    authenticated the request, or if Django rejects its user. A guest's session ends only if somebody was logged in.
     """
     if hasattr(request, "_holdfast_spared"):  # a view may exchange Django's login for a token session
         return
-    session = getattr(request, "auth", None)
-    if not isinstance(session, UserSession):
-        session = browser.session_of(request)
-        if session is not None and setting("SHARED_SESSIONS"):
+    has_authenticated = isinstance(getattr(request, "auth", None), UserSession)
+    is_frontends = not has_authenticated and setting("SHARED_SESSIONS")
+    try:
+        session = request.auth if has_authenticated else browser.session_of(request)
+        if session is not None and (is_frontends or user is None and session.user_id is None):
             return
-    # An inactive user's request has a token but no session.
-    if session is not None or hasattr(request, "user_session") and browser.token_of(request)[0]:
-        SessionService.invalidate_session(session, request=request)
+        # An inactive user's request has a token but no session.
+        if session is not None or hasattr(request, "user_session") and browser.token_of(request)[0]:
+            SessionService.invalidate_session(session, request=request)
+    except UnavailableError:
+        if not is_frontends:
+            request.session.flush()  # the error keeps logout() from ending Django's own login
+            raise
 
 
 def begin_imported(session, seconds):

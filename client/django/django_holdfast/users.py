@@ -11,6 +11,7 @@ from typing import Any, Callable, Dict, List, Optional, Sequence
 from django.conf import settings
 from django.contrib.auth import get_backends, get_user_model
 from django.core.exceptions import ImproperlyConfigured, ValidationError
+from django.db import connections
 from django.db.models import Model
 from django.utils.module_loading import import_string
 
@@ -98,6 +99,12 @@ def is_rejected(user: Any) -> bool:
 def _backends(method: str) -> List[Any]:
     """Returns the authentication backends that have a method."""
     return [each for each in get_backends() if hasattr(each, method)] if settings.AUTHENTICATION_BACKENDS else []
+
+
+def have_table() -> bool:
+    """Reports whether the users' table exists. A service that only reads a frontend's sessions may never migrate."""
+    model = get_user_model()
+    return model._meta.db_table in connections[model._default_manager.db].introspection.table_names(include_views=True)
 
 
 def find(user_id):

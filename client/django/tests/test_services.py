@@ -1,5 +1,6 @@
 """Tests of sessions with a token: SessionService, the middleware and the authentication for REST framework."""
 
+import asyncio
 import json
 from datetime import datetime, timedelta
 from typing import Callable
@@ -11,8 +12,9 @@ from django.contrib.auth.signals import user_logged_in
 from django.contrib.sessions.backends.base import UpdateError
 from django.core.cache import cache
 from django.core.management import call_command
+from django.db import OperationalError, connection, transaction
 from django.http import HttpRequest, HttpResponse
-from django.test import RequestFactory, TestCase, modify_settings, override_settings
+from django.test import RequestFactory, TestCase, TransactionTestCase, modify_settings, override_settings
 from django.utils import timezone
 from django.utils.functional import SimpleLazyObject
 from rest_framework.serializers import ModelSerializer
@@ -224,6 +226,27 @@ class ServiceTests(TestCase):
             call_command("dumpdata", "--all")
 
 
+class UserQueryTests(TransactionTestCase):
+    def test_a_coroutine_can_validate_a_frontends_session(self) -> None:
+        async def is_valid(token: str) -> bool:
+            return SessionService.validate_session(token) is not None
+
+        token = frontend_login(new_user("ada").pk).token
+        self.assertTrue(asyncio.run(is_valid(token)))
+        get_user_model().objects.update(is_active=False)
+        self.assertFalse(asyncio.run(is_valid(token)))
+
+    def test_a_missing_table_has_no_users_but_other_errors_are_raised(self) -> None:
+        ada = new_user("ada")
+        own, frontends = SessionService.create_session(ada), frontend_login(ada.pk)
+        with mock.patch("django_holdfast.users.find", side_effect=OperationalError), self.assertRaises(OperationalError):
+            SessionService.validate_session(frontends.token)
+        with transaction.atomic(), connection.cursor() as cursor:
+            cursor.execute(f"DROP TABLE {ada._meta.db_table}")
+            self.assertEqual([SessionService.validate_session(each.token) for each in (own, frontends)], [None, frontends])
+            transaction.set_rollback(True)
+
+
 class RestTests(TestCase):
     """The tests send requests to the views in urls.py."""
 
@@ -344,6 +367,15 @@ class RestTests(TestCase):
         with mock.patch("tests.urls.Response", side_effect=ZeroDivisionError), self.assertLogs("django.request"):
             response = self.browser.post("/api/login/")
         self.assertEqual((response.status_code, "holdfast" in response.cookies), (500, False))
+
+    def test_a_guest_keeps_their_data_if_their_login_fails(self) -> None:
+        guest = SessionService.create_session(None, {"cart": ["book"]}, tenant_id="shop", writable_keys=["cart"])
+        self.browser.cookies["holdfast"], self.browser.raise_request_exception = guest.token, False
+        with mock.patch("tests.urls.Response", side_effect=ZeroDivisionError), self.assertLogs("django.request"):
+            self.browser.post("/api/login/")
+        kept = SessionService.validate_session(self.browser.cookies["holdfast"].value)
+        self.assertEqual((kept.user_id, kept.data, kept.tenant_id, kept.writable_keys), (None, guest.data, "shop", ["cart"]))
+
     def test_a_guests_session_keeps_open_forms_valid(self) -> None:
         request = self.client.get("/public/").wsgi_request
         request.META["CSRF_COOKIE"] = "of the open page"
@@ -493,6 +525,26 @@ class RestTests(TestCase):
         session = SessionService.create_session(self.ada, request=request)
         logout(request)
         self.assertTrue(is_live(session))
+
+    def test_djangos_logout_ends_a_guests_session_only_with_a_login(self) -> None:
+        guest = SessionService.create_session()
+        self.client.cookies["holdfast"] = guest.token
+        self.client.post("/logout/")
+        self.assertTrue(is_live(guest))
+        self.client.force_login(self.ada)
+        self.client.post("/logout/")
+        self.assertFalse(is_live(guest))
+
+    @override_settings(SESSION_ENGINE="django.contrib.sessions.backends.cache")
+    def test_djangos_logout_ends_its_own_login_in_an_outage(self) -> None:
+        for is_shared, status in ((False, 503), (True, 302)):
+            with self.subTest(is_shared=is_shared), configured(SHARED_SESSIONS=is_shared):
+                self.client.force_login(self.ada)
+                self.client.cookies["holdfast"] = frontend_login(self.ada.pk).token
+                with mock.patch("django_holdfast.services.read", side_effect=UnavailableError("unreachable")):
+                    with mock.patch("django_holdfast.middleware.logger"):
+                        self.assertEqual(self.client.post("/logout/").status_code, status)
+                self.assertContains(self.client.get("/"), "nobody")
 
     def test_djangos_logout_holds_for_an_inactive_user(self) -> None:
         get_user_model().objects.update(is_active=False)

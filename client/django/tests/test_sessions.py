@@ -14,7 +14,7 @@ from django.contrib.auth import SESSION_KEY
 from django.contrib.sessions.backends.base import UpdateError
 from django.contrib.sessions.backends.db import SessionStore as DatabaseStore
 from django.contrib.sessions.exceptions import SessionInterrupted
-from django.http import HttpResponse
+from django.http import HttpRequest, HttpResponse
 from django.test import RequestFactory, SimpleTestCase, TestCase, override_settings
 
 from django_holdfast.client import HoldfastError, Items, UnavailableError
@@ -349,6 +349,17 @@ class SiteTests(TestCase):
             with mock.patch.object(SessionStore, "save", side_effect=UnavailableError("unreachable")):
                 with self.assertLogs("django_holdfast"):
                     self.assertEqual(site(RequestFactory().get("/", HTTP_COOKIE=cookie)).status_code, status)
+
+    @override_settings(SESSION_SAVE_EVERY_REQUEST=True)
+    def test_an_ended_session_is_reported_if_a_nested_value_has_changed(self) -> None:
+        def view(request: HttpRequest) -> HttpResponse:
+            request.session["cart"].extend(request.GET)
+            SessionStore().delete(request.session.session_key)
+            return HttpResponse()
+
+        for path, status in (("/", 200), ("/?book", 400)):
+            request = RequestFactory().get(path, HTTP_COOKIE=f"sessionid={begin(cart=[]).session_key}")
+            self.assertEqual(SessionMiddleware(view)(request).status_code, status)
 
     def test_a_view_that_fails_after_a_key_change_keeps_the_login_as_it_was(self) -> None:
         self.client.raise_request_exception = False
