@@ -133,6 +133,7 @@ function RenderedSession(
   const pagesRouter = usePagesRouter();
   const known = status === "loading" ? undefined : stateOf(session);
   const before = useRef(rendered);
+  const userBefore = useRef(session?.user_id);
   const isNavigating = useIsNavigating();
   const [isPending, startTransition] = useTransition();
   const outdated = useRef<{ source: unknown }>(undefined);
@@ -146,19 +147,24 @@ function RenderedSession(
   }, [isPending]);
   useEffect(() => {
     if (known === undefined || isNavigating) return;
-    if (before.current !== undefined && known !== before.current && known !== rendered) {
+    if (pagesRouter && userBefore.current && userBefore.current !== session?.user_id) {
+      pagesRouter.reload(); // clears the user's data from caches in modules, such as SWR's
+    } else if (before.current !== undefined && known !== before.current && known !== rendered) {
       // In the Pages Router, `refresh` reloads the document. Only a URL with a fragment needs that: `replace` would just scroll.
       if (pagesRouter && !pagesRouter.asPath.includes("#")) {
         void pagesRouter.replace(pagesRouter.asPath, undefined, { scroll: false });
       } else {
-        outdated.current = { source };
+        const isOtherSession = known.split(".")[0] !== before.current.split(".")[0];
+        // Without a `source`, every refresh would seem discarded.
+        if (source !== undefined || isOtherSession) outdated.current = { source };
         startTransition(() => router.refresh());
         // Logins and logouts often end with `router.push("/"); router.refresh()`. The router of Next.js 15 then hangs,
         // unless another action waits behind the refresh that the navigation discards.
-        if (!pagesRouter && known.split(".")[0] !== before.current.split(".")[0]) router.refresh();
+        if (!pagesRouter && isOtherSession) router.refresh();
       }
     }
     before.current = known;
+    userBefore.current = session?.user_id;
     // Do not add `rendered` to the dependencies: if the server rendered a session older than the browser's, each
     // rendering would cause another one, in an endless loop.
   }, [known, router, isNavigating]);

@@ -176,6 +176,28 @@ test.for([
   expect(replace).toHaveBeenCalledTimes(replaces);
 });
 
+test.for([
+  { from: "ada", to: null, reloads: 1 },
+  { from: "ada", to: "bob", reloads: 1 },
+  { from: "ada", to: "ada", reloads: 0 },
+  { from: null, to: "ada", reloads: 0 },
+])("in the Pages Router, the document reloads when a user leaves: %o", async ({ from, to, reloads }) => {
+  const router = { asPath: "/", replace: vi.fn(), reload: vi.fn() } as unknown as NextRouter;
+  const session = { ...ada(1), id: "2", user_id: to, created_at: "2026-01-02T00:00:00.000Z" };
+  await act(async () => root.render(<RouterContext value={router}>{page({ ...ada(1), user_id: from })}</RouterContext>));
+  fetch.mockImplementation(async () => (to ? Response.json({ session }) : new Response(null, { status: 401 })));
+  await act(async () => void window.dispatchEvent(new Event("online")));
+  expect(router.reload).toHaveBeenCalledTimes(reloads);
+  expect(router.replace).toHaveBeenCalledTimes(1 - reloads);
+});
+
+test("without the provider's session, a change of the data is rendered once", async () => {
+  await show(undefined);
+  fetch.mockImplementation(async () => Response.json({ session: ada(3) }));
+  await act(async () => void window.dispatchEvent(new Event("online")));
+  expect(refresh).toHaveBeenCalledOnce();
+});
+
 test("what a user has typed is gone when the user leaves, and what a guest has typed survives a login", async () => {
   const input = (): HTMLInputElement => place.querySelector("input")!;
   const as = (user_id: string | null, id: string) => {
