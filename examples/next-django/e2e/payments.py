@@ -95,6 +95,12 @@ class PaymentTests(unittest.TestCase):
             team = Team("deleted")
             self.assertEqual((team.post(action).status_code, team.state()), (200, (customer, FREE)))
 
+    def test_keeps_a_deleted_customer_until_the_sessions_are_downgraded(self) -> None:
+        team = Team("deleted")
+        with patch.object(SessionService, "update_user_data", side_effect=OSError):
+            self.assertEqual(team.post("checkout").status_code, 500)
+        self.assertEqual((team.post("checkout").status_code, team.state()), (200, ("created", FREE)))
+
     def test_keeps_an_unknown_customer(self) -> None:
         team = Team("unknown")
         for action in ("sync", "checkout"):
