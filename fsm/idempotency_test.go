@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
@@ -92,46 +93,50 @@ func TestCreate_RetryWorksForOneMinute(t *testing.T) {
 		}, 2, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := NewLog(t, 1)
-			m := l.Members[0]
-			create := session.Create{Actor: Service(), UserID: "alice", Data: Canonical(`{"a":1}`), Idempotency: Idem(1, 1)}
-			first := m.Created(create)
-			c.between(l, m, first)
-			create.Idempotency = Idem(1, c.body)
-			again, err := m.Create(t.Context(), create)
-			WantCode(t, err, c.want)
-			if err != nil {
-				return
-			}
-			if l.Now >= Midnight.Add(format.IdempotencyKept) {
-				if again.Token.ID == first.Token.ID {
-					t.Error("a forgotten key brought a session back")
+			synctest.Test(t, func(t *testing.T) {
+				l := NewLog(t, 1)
+				m := l.Members[0]
+				create := session.Create{Actor: Service(), UserID: "alice", Data: Canonical(`{"a":1}`), Idempotency: Idem(1, 1)}
+				first := m.Created(create)
+				c.between(l, m, first)
+				create.Idempotency = Idem(1, c.body)
+				again, err := m.Create(t.Context(), create)
+				WantCode(t, err, c.want)
+				if err != nil {
+					return
 				}
-				return
-			}
-			if again.Token.ID != first.Token.ID || again.Token.Secret == first.Token.Secret {
-				t.Errorf("first %v, again %v: want the same session and another secret", first.Token, again.Token)
-			}
-			m.MustLive(again.Token)
-			m.MustDead(first.Token) // its secret was replaced, but the session is still live
-			third := m.Created(create)
-			m.MustDead(again.Token)
-			m.MustLive(third.Token)
+				if l.Now >= Midnight.Add(format.IdempotencyKept) {
+					if again.Token.ID == first.Token.ID {
+						t.Error("a forgotten key brought a session back")
+					}
+					return
+				}
+				if again.Token.ID != first.Token.ID || again.Token.Secret == first.Token.Secret {
+					t.Errorf("first %v, again %v: want the same session and another secret", first.Token, again.Token)
+				}
+				m.MustLive(again.Token)
+				m.MustDead(first.Token) // its secret was replaced, but the session is still live
+				third := m.Created(create)
+				m.MustDead(again.Token)
+				m.MustLive(third.Token)
+			})
 		})
 	}
 }
 
 func TestCreate_RetryCannotBypassRevokeUser(t *testing.T) {
-	m := NewMember(t)
-	login := LoginOf("alice", Midnight)
-	create := session.Create{Actor: login, UserID: "alice", Idempotency: Idem(1, 1)}
-	kept := m.Created(create)
-	must.Get(m.RevokeUser(t.Context(), session.RevokeUser{Actor: Holder(kept.Token), KeepCurrent: true}))(t)
-	// The user has logged out everywhere except in this session. An attacker who has copied
-	// the login JWT and the first request must not get a token for the session.
-	_, err := m.Create(t.Context(), create)
-	WantCode(t, err, session.CodeLoginInvalid)
-	m.MustLive(kept.Token)
+	synctest.Test(t, func(t *testing.T) {
+		m := NewMember(t)
+		login := LoginOf("alice", Midnight)
+		create := session.Create{Actor: login, UserID: "alice", Idempotency: Idem(1, 1)}
+		kept := m.Created(create)
+		must.Get(m.RevokeUser(t.Context(), session.RevokeUser{Actor: Holder(kept.Token), KeepCurrent: true}))(t)
+		// The user has logged out everywhere except in this session. An attacker who has copied
+		// the login JWT and the first request must not get a token for the session.
+		_, err := m.Create(t.Context(), create)
+		WantCode(t, err, session.CodeLoginInvalid)
+		m.MustLive(kept.Token)
+	})
 }
 
 func TestIdempotency_InvalidTokenGetsNoSession(t *testing.T) {
@@ -150,15 +155,17 @@ func TestIdempotency_InvalidTokenGetsNoSession(t *testing.T) {
 		}
 	})
 	t.Run("whose secret is wrong by now", func(t *testing.T) {
-		m := NewMember(t)
-		create := session.Create{Actor: Service(), UserID: "alice", Data: Canonical(`{"secret":1}`), Idempotency: Idem(1, 1)}
-		wrong := m.Created(create).Token
-		patch := session.Patch{Actor: Holder(wrong), Label: &label, Idempotency: Idem(2, 1)}
-		must.Get(m.Patch(t.Context(), patch))(t)
-		good := m.Created(create).Token
-		_, err := m.Patch(t.Context(), patch)
-		WantCode(t, err, session.CodeSessionInvalid)
-		m.MustLive(good)
+		synctest.Test(t, func(t *testing.T) {
+			m := NewMember(t)
+			create := session.Create{Actor: Service(), UserID: "alice", Data: Canonical(`{"secret":1}`), Idempotency: Idem(1, 1)}
+			wrong := m.Created(create).Token
+			patch := session.Patch{Actor: Holder(wrong), Label: &label, Idempotency: Idem(2, 1)}
+			must.Get(m.Patch(t.Context(), patch))(t)
+			good := m.Created(create).Token
+			_, err := m.Patch(t.Context(), patch)
+			WantCode(t, err, session.CodeSessionInvalid)
+			m.MustLive(good)
+		})
 	})
 }
 

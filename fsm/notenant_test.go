@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
@@ -17,17 +18,18 @@ func noTenantKey() session.Actor { return tenantKey(session.NoTenant) }
 func TestNoTenantKey_RequiresLevel7(t *testing.T) {
 	for _, level := range []uint16{format.LevelJoinIndex, format.LevelAccess, format.LevelRetention} {
 		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
-			t.Parallel()
-			m := NewLog(t, 1).RaisedTo(level).Members[0]
-			want := CodeIf(level < format.LevelRetention, session.CodeUpgradePending)
-			key := CreateKey(1, "office", "service")
-			key.Key.TenantID = session.NoTenant
-			_, err := m.CreateKey(t.Context(), key)
-			WantCode(t, err, want)
-			_, err = m.Create(t.Context(), session.Create{Actor: noTenantKey(), UserID: "ada"})
-			WantCode(t, err, want)
-			_, err = m.Revoke(t.Context(), session.Revoke{Actor: noTenantKey(), Target: m.Login("bob", "{}").Token.ID})
-			WantCode(t, err, want)
+			synctest.Test(t, func(t *testing.T) {
+				m := NewLog(t, 1).RaisedTo(level).Members[0]
+				want := CodeIf(level < format.LevelRetention, session.CodeUpgradePending)
+				key := CreateKey(1, "office", "service")
+				key.Key.TenantID = session.NoTenant
+				_, err := m.CreateKey(t.Context(), key)
+				WantCode(t, err, want)
+				_, err = m.Create(t.Context(), session.Create{Actor: noTenantKey(), UserID: "ada"})
+				WantCode(t, err, want)
+				_, err = m.Revoke(t.Context(), session.Revoke{Actor: noTenantKey(), Target: m.Login("bob", "{}").Token.ID})
+				WantCode(t, err, want)
+			})
 		})
 	}
 }

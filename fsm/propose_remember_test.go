@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
@@ -45,15 +46,17 @@ func TestCreate_RetryReturnsTheSameToken(t *testing.T) {
 }
 
 func TestCreate_RetryAcrossTheUpgradeToLevel7(t *testing.T) {
-	l := NewLog(t, 1)
-	m, create := l.Members[0], session.Create{Actor: Service(), UserID: "alice", Idempotency: retryable(1)}
-	first := m.Created(create)
-	l.Deferring(DirectSessions)
-	second := m.Created(create)
-	if second.Token.ID != first.Token.ID || m.Created(create).Token != second.Token {
-		t.Error("the retries have returned different sessions or tokens")
-	}
-	m.MustLive(second.Token)
+	synctest.Test(t, func(t *testing.T) {
+		l := NewLog(t, 1)
+		m, create := l.Members[0], session.Create{Actor: Service(), UserID: "alice", Idempotency: retryable(1)}
+		first := m.Created(create)
+		l.Deferring(DirectSessions)
+		second := m.Created(create)
+		if second.Token.ID != first.Token.ID || m.Created(create).Token != second.Token {
+			t.Error("the retries have returned different sessions or tokens")
+		}
+		m.MustLive(second.Token)
+	})
 }
 
 func TestCreate_RetryWithAnotherLogin(t *testing.T) {

@@ -3,6 +3,7 @@ package fsm_test
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm"
@@ -40,13 +41,15 @@ func TestRead_ConfirmsMissWithBarrier(t *testing.T) {
 }
 
 func TestRead_LaggingNodeAcceptsNewSecret(t *testing.T) {
-	l := NewLog(t, 2)
-	leader, follower := l.Members[0], l.Members[1]
-	create := session.Create{Actor: Service(), UserID: "alice", Idempotency: Idem(1, 1)}
-	leader.Created(create)
-	follower.Behind = true
-	again := leader.Created(create).Token
-	follower.MustLive(again)
+	synctest.Test(t, func(t *testing.T) {
+		l := NewLog(t, 2)
+		leader, follower := l.Members[0], l.Members[1]
+		create := session.Create{Actor: Service(), UserID: "alice", Idempotency: Idem(1, 1)}
+		leader.Created(create)
+		follower.Behind = true
+		again := leader.Created(create).Token
+		follower.MustLive(again)
+	})
 }
 
 func TestRead_LaggingNodeFindsExtendedSession(t *testing.T) {

@@ -125,17 +125,19 @@ func TestRead_LimitsOnlyScripts(t *testing.T) {
 
 func TestPattern_WorkIsLimited(t *testing.T) {
 	const rejected = "the pattern takes too long"
-	c := serve(t, nil).dial(t)
-	c.do("SADD", "set", strings.Repeat("a", 400_000))
-	c.do("SET", strings.Repeat("a", 1000), "value")
-	longSet := "*[" + strings.Repeat("b", 100_000) + "]"
-	for _, command := range [][]string{{"SSCAN", "set", "0", "MATCH", "*" + strings.Repeat("a", 1000) + "b"}, {"SCAN", "0", "MATCH", longSet}, {"KEYS", longSet}} {
-		if got := c.do(command...); !strings.Contains(got, rejected) {
-			t.Errorf("%s: got %.100s", command[0], got)
+	inFakeTime(t, nil, func(t *testing.T, _ *served, p *pipes) { // so that a busy machine causes no timeout
+		c := p.dial(t)
+		c.do("SADD", "set", strings.Repeat("a", 400_000))
+		c.do("SET", strings.Repeat("a", 1000), "value")
+		longSet := "*[" + strings.Repeat("b", 100_000) + "]"
+		for _, command := range [][]string{{"SSCAN", "set", "0", "MATCH", "*" + strings.Repeat("a", 1000) + "b"}, {"SCAN", "0", "MATCH", longSet}, {"KEYS", longSet}} {
+			if got := c.do(command...); !strings.Contains(got, rejected) {
+				t.Errorf("%s: got %.100s", command[0], got)
+			}
 		}
-	}
-	c.exec(times(200, "SSCAN", "set", "0", "MATCH", "*b")...)
-	if replies := must.Get(c.Receive())(t).List; replies[0].Kind == resp.ErrorKind || !strings.Contains(replies[199].Text, rejected) {
-		t.Errorf("the first reply is %s, and the last %s", show(replies[0]), show(replies[199]))
-	}
+		c.exec(times(200, "SSCAN", "set", "0", "MATCH", "*b")...)
+		if replies := must.Get(c.Receive())(t).List; replies[0].Kind == resp.ErrorKind || !strings.Contains(replies[199].Text, rejected) {
+			t.Errorf("the first reply is %s, and the last %s", show(replies[0]), show(replies[199]))
+		}
+	})
 }

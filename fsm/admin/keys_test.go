@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -202,7 +203,9 @@ func TestKeys_ArriveWithSnapshot(t *testing.T) {
 }
 
 func TestKeys_RequireLevel5(t *testing.T) {
-	m := NewLog(t, 1).RaisedTo(format.LevelJournal).Members[0]
-	_, err := m.RevokeKey(t.Context(), session.RevokeKey{Hash: KeyHash(1)})
-	WantCode(t, err, session.CodeUpgradePending)
+	synctest.Test(t, func(t *testing.T) {
+		m := NewLog(t, 1).RaisedTo(format.LevelJournal).Members[0]
+		_, err := m.RevokeKey(t.Context(), session.RevokeKey{Hash: KeyHash(1)})
+		WantCode(t, err, session.CodeUpgradePending)
+	})
 }
