@@ -84,7 +84,7 @@ func TestSecret_ValidOneDayAfterRotation(t *testing.T) {
 				r := &receiver{}
 				cluster := newCluster(t, map[string]*receiver{"shop": r})
 				cluster.level.Store(c.level)
-				n := cluster.node(false)
+				n := cluster.nodeThatLooks(false, time.Minute)
 				w := cluster.hook(n, "shop")
 				secrets := []string{w.Secret}
 				for range c.rotations {

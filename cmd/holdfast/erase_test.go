@@ -18,7 +18,8 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// findInFiles returns the distinct matches of a pattern in all files of a directory.
+// findInFiles returns the distinct matches of a pattern in all files of a directory. It skips zero bytes, which
+// fill most of the files.
 func findInFiles(t *testing.T, dir string, pattern *regexp.Regexp) (found []string) {
 	t.Helper()
 	must.Do(t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
@@ -26,7 +27,9 @@ func findInFiles(t *testing.T, dir string, pattern *regexp.Regexp) (found []stri
 			return err
 		}
 		content, err := os.ReadFile(path)
-		found = append(found, pattern.FindAllString(string(content), -1)...)
+		for text := range strings.FieldsFuncSeq(string(content), func(r rune) bool { return r == 0 }) {
+			found = append(found, pattern.FindAllString(text, -1)...)
+		}
 		return err
 	}))
 	return session.SortedKeys(found)

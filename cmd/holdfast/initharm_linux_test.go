@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -12,6 +11,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/internal/testing/needed"
@@ -55,7 +56,7 @@ func (s *oneServer) files() map[string]string {
 			return fs.SkipDir
 		}
 		content, _ := os.ReadFile(path) // a directory has none
-		files[path] = fmt.Sprintf("%s %x", info.Mode(), sha256.Sum256(content))
+		files[path] = fmt.Sprintf("%s %x", info.Mode(), xxhash.Sum64(content))
 		return nil
 	}))
 	return files

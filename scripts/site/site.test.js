@@ -66,16 +66,20 @@ const questions = {
   "503 errors": "trouble#writes-fail-or-no-leader-is-elected",
 };
 
-for (const [question, name] of Object.entries(questions)) {
-  test(`searching for "${question}" finds ${name}`, async (t) => {
-    const page = await open(t, "");
-    await page.getByRole("button", { name: "Search" }).click();
-    await page.locator("#localsearch-input").fill(question);
-    await page.locator("a.result").first().waitFor();
-    const found = await page.locator("a.result").evaluateAll((all) => all.slice(0, 3).map((each) => each.getAttribute("href")));
-    assert(found.some((link) => link?.startsWith(`/holdfast/docs/${name.replace(/#|$/, ".html$&")}`)), `got ${found.join(", ")}`);
-  });
-}
+test("the search", async (t) => {
+  const page = await open(t, "");
+  await page.getByRole("button", { name: "Search" }).click();
+  for (const [question, name] of Object.entries(questions)) {
+    await t.test(`"${question}" finds ${name}`, async () => {
+      await page.locator("#localsearch-input").clear();
+      await page.locator("a.result").first().waitFor({ state: "detached" });
+      await page.locator("#localsearch-input").fill(question);
+      await page.locator("a.result").first().waitFor();
+      const found = await page.locator("a.result").evaluateAll((all) => all.slice(0, 3).map((each) => each.getAttribute("href")));
+      assert(found.some((link) => link?.startsWith(`/holdfast/docs/${name.replace(/#|$/, ".html$&")}`)), `got ${found.join(", ")}`);
+    });
+  }
+});
 
 test("the front page and the sidebar lead to a page in dark mode, whose commands are copied without prompts and output", async (t) => {
   const page = await open(t, "", { colorScheme: "dark" });

@@ -43,62 +43,63 @@ func releases(t *testing.T) []string {
 
 var strong = session.Consistency{Strong: true}
 
-func TestReleased_DataDirectoriesOpen(t *testing.T) {
+func TestReleased_DataOpens(t *testing.T) {
 	for _, release := range releases(t) {
 		t.Run(release, func(t *testing.T) {
 			dir, want := unpack(t, release)
-			// Without its table, n1 must apply every command in the old log again.
-			must.Do(t, os.Remove(filepath.Join(dir, "n1", "table.db")))
-			onTheDay(t, want.Made, func(t *testing.T) {
-				network, members := simnet.New(), gossip{"n1", "n2", "n3"}
-				anew, kept := start(t, dir, "n1", network, members), start(t, dir, "n2", network, members)
-				for _, n := range []*node{anew, kept} {
-					n.holds(t, &want)
-					n.holdsEvents(t, want.Events)
-				}
-				kept.findsEverySession(t)
-				sameStates(t, anew, kept, want.Hashes)
-				if got := fmt.Sprintf("%016x", anew.machine.Public()); got != want.Cluster {
-					t.Errorf("it is cluster %s, and was %s", got, want.Cluster)
-				}
-			})
+			t.Run("directories", func(t *testing.T) { openDirectories(t, dir, want) })
+			t.Run("backup", func(t *testing.T) { restoreBackup(t, dir, want) })
 		})
 	}
 }
 
-func TestReleased_BackupsRestore(t *testing.T) {
-	for _, release := range releases(t) {
-		t.Run(release, func(t *testing.T) {
-			dir, want := unpack(t, release)
-			archive := must.Get(os.Open(filepath.Join(dir, "saved.archive")))(t)
-			defer archive.Close()
-			// This session was changed after the archive was saved, so the archive has its older data.
-			changed := want.Live["patched"]
-			changed.Session.Data = []byte(`{"plan":"pro"}`)
-			want.Live["patched"] = changed
-			if want.ArchivedSessions > 0 {
-				want.Stats.Sessions, want.Stats.Users = want.ArchivedSessions, want.ArchivedUsers
-			}
-			for name := range want.Live {
-				if strings.HasPrefix(name, "impersonation") { // a restore leaves impersonations out
-					delete(want.Live, name)
-					want.Stats.Sessions--
-				}
-			}
-			if want.ArchivedItems > 0 {
-				want.Stats.Items = want.ArchivedItems
-			}
-			want.Stats.Created, want.Stats.Revoked, want.Stats.Expired = want.Stats.Sessions, 0, 0
-			onTheDay(t, want.Made, func(t *testing.T) {
-				n := start(t, dir, "new", simnet.New(), gossip{"new"})
-				done := must.Get(n.features.Admin.Restore(t.Context(), archive, "all"))(t)
-				if all := want.Stats.Sessions + want.Stats.Items; done.Restored != all {
-					t.Errorf("%d sessions and items are restored, want %d", done.Restored, all)
-				}
-				n.holds(t, &want)
-			})
-		})
+func openDirectories(t *testing.T, dir string, want expected) {
+	// Without its table, n1 must apply every command in the old log again.
+	must.Do(t, os.Remove(filepath.Join(dir, "n1", "table.db")))
+	onTheDay(t, want.Made, func(t *testing.T) {
+		network, members := simnet.New(), gossip{"n1", "n2", "n3"}
+		anew, kept := start(t, dir, "n1", network, members), start(t, dir, "n2", network, members)
+		for _, n := range []*node{anew, kept} {
+			n.holds(t, &want)
+			n.holdsEvents(t, want.Events)
+		}
+		kept.findsEverySession(t)
+		sameStates(t, anew, kept, want.Hashes)
+		if got := fmt.Sprintf("%016x", anew.machine.Public()); got != want.Cluster {
+			t.Errorf("it is cluster %s, and was %s", got, want.Cluster)
+		}
+	})
+}
+
+func restoreBackup(t *testing.T, dir string, want expected) {
+	archive := must.Get(os.Open(filepath.Join(dir, "saved.archive")))(t)
+	defer archive.Close()
+	want.Live = maps.Clone(want.Live)
+	// This session was changed after the archive was saved, so the archive has its older data.
+	changed := want.Live["patched"]
+	changed.Session.Data = []byte(`{"plan":"pro"}`)
+	want.Live["patched"] = changed
+	if want.ArchivedSessions > 0 {
+		want.Stats.Sessions, want.Stats.Users = want.ArchivedSessions, want.ArchivedUsers
 	}
+	for name := range want.Live {
+		if strings.HasPrefix(name, "impersonation") { // a restore leaves impersonations out
+			delete(want.Live, name)
+			want.Stats.Sessions--
+		}
+	}
+	if want.ArchivedItems > 0 {
+		want.Stats.Items = want.ArchivedItems
+	}
+	want.Stats.Created, want.Stats.Revoked, want.Stats.Expired = want.Stats.Sessions, 0, 0
+	onTheDay(t, want.Made, func(t *testing.T) {
+		n := start(t, dir, "new", simnet.New(), gossip{"new"})
+		done := must.Get(n.features.Admin.Restore(t.Context(), archive, "all"))(t)
+		if all := want.Stats.Sessions + want.Stats.Items; done.Restored != all {
+			t.Errorf("%d sessions and items are restored, want %d", done.Restored, all)
+		}
+		n.holds(t, &want)
+	})
 }
 
 // holds checks that the node has the expected sessions, items and statistics. It does not check events.

@@ -36,6 +36,9 @@ var apiDocument = sync.OnceValue(func() routers.Router {
 	return Must(gorillamux.NewRouter(document))
 })
 
+// compileOnce keeps kin-openapi from compiling a schema again for every response.
+var compileOnce = []openapi3.SchemaValidationOption{openapi3.WithJSONSchema2020Cache(new(openapi3.JSONSchema2020Cache))}
+
 // Contract is an http.RoundTripper that checks every response against docs/openapi.yaml.
 type Contract struct {
 	T    *testing.T
@@ -130,7 +133,7 @@ func CheckResponse(request *http.Request, response *http.Response, body []byte) 
 	if asked.URL, err = url.Parse("http://any" + strings.TrimSuffix(request.URL.EscapedPath(), "/") + "/?" + request.URL.RawQuery); err != nil {
 		return err
 	}
-	options := &openapi3filter.Options{IncludeResponseStatus: true, MultiError: true}
+	options := &openapi3filter.Options{IncludeResponseStatus: true, MultiError: true, SchemaValidationOptions: compileOnce}
 	if asked.Method == http.MethodHead {
 		asked.Method = http.MethodGet
 		options.ExcludeResponseBody = true
