@@ -1,5 +1,5 @@
 # The tests of each part.
-.PHONY: quick-js quick-django quick-python test-client test-bench test-redis install-frameworks test-frameworks
+.PHONY: quick-go quick-redis quick-js quick-django quick-python test-client test-bench test-redis install-frameworks test-frameworks
 .PHONY: differential test-django test-python test-helm test-kubernetes test-docker test-workflows
 
 # Build the tools with `go build`: `go tool` would compile the standard library again for them, without -trimpath.
@@ -17,11 +17,15 @@ GOTESTSUM := $(ROOT)/bin/gotestsum --format pkgname-and-test-fails --format-hide
 GO_TEST_FLAGS := -vet=off -ldflags=-w -p 3
 
 # By default, the race detector delays the end of each process by a second. The tests end hundreds of processes, so
-# atexit_sleep_ms=50 shortens this delay.
-RACE := GORACE=atexit_sleep_ms=50 $(ROOT)/scripts/race-tests $(GOTESTSUM)
+# atexit_sleep_ms=50 shortens this delay. The threshold makes it clear its records of a large buffer in place, without page faults.
+RACE := GORACE='atexit_sleep_ms=50 clear_shadow_mmap_threshold=67108864' $(ROOT)/scripts/race-tests $(GOTESTSUM)
 LONG := $(GO_TEST_FLAGS) -parallel 4 -timeout 40m
 
 IF_INSTALLED = || { test $$? = 3 && echo 'NOT CHECKED: the $(1) clients: see above what to install'; }
+quick-go:
+	@cd client && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(call QUICK,client) ./...
+quick-redis:
+	@cd client/conformance/redis && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(call QUICK,redis) ./...
 quick-js:
 	@cd client/js && { $(NPM_CI) && $(WITH_NODE) npx vitest run $(SHUFFLE) node/test/nodes next/test/nodes; } $(call IF_INSTALLED,JavaScript)
 quick-django:
