@@ -10,6 +10,7 @@ import {
 } from "@holdfast/react";
 import { useRouter as usePagesRouter } from "next/compat/router.js";
 import { useRouter } from "next/navigation.js";
+import type { NextRouter } from "next/router.js";
 import { Fragment, useEffect, useRef, useState, useTransition, type ReactNode } from "react";
 import { configuredBasePath } from "./return-path.js";
 
@@ -147,12 +148,14 @@ function RenderedSession(
   }, [isPending]);
   useEffect(() => {
     if (known === undefined || isNavigating) return;
-    if (pagesRouter && userBefore.current && userBefore.current !== session?.user_id) {
-      pagesRouter.reload(); // clears the user's data from caches in modules, such as SWR's
-    } else if (before.current !== undefined && known !== before.current && known !== rendered) {
+    // A reload clears a former user's data from caches in modules, such as SWR's. It waits for the next page to load,
+    // because it would cancel the navigation in `await signOut(); router.push("/")`.
+    const mustReload = pagesRouter && userBefore.current && userBefore.current !== session?.user_id;
+    if (mustReload) pagesRouter.events.on("routeChangeComplete", () => pagesRouter.reload());
+    if (before.current !== undefined && known !== before.current && (known !== rendered || mustReload)) {
       // In the Pages Router, `refresh` reloads the document. Only a URL with a fragment needs that: `replace` would just scroll.
       if (pagesRouter && !pagesRouter.asPath.includes("#")) {
-        void pagesRouter.replace(pagesRouter.asPath, undefined, { scroll: false });
+        renderUnlessLeaving(pagesRouter);
       } else {
         const isOtherSession = known.split(".")[0] !== before.current.split(".")[0];
         // Without a `source`, every refresh would seem discarded.
@@ -169,6 +172,17 @@ function RenderedSession(
     // rendering would cause another one, in an endless loop.
   }, [known, router, isNavigating]);
   return null;
+}
+
+/** Renders the page again, unless the app has just called `push`. The Pages Router announces that a moment late. */
+function renderUnlessLeaving(router: NextRouter): void {
+  let isLeaving = false;
+  const listener = (): void => void (isLeaving = true);
+  router.events.on("routeChangeStart", listener);
+  setTimeout(() => {
+    router.events.off("routeChangeStart", listener);
+    if (!isLeaving) void router.replace(router.asPath, undefined, { scroll: false });
+  });
 }
 
 /** Reports whether the Pages Router is loading a page. Its `replace` would cancel that. */

@@ -45,6 +45,7 @@ const page = (session: SessionProviderProps["session"]) => (
     </SessionProvider>
   </AppRouterContext>
 );
+const nextTask = (): Promise<void> => new Promise((resolve) => setTimeout(resolve));
 const show = (session: SessionProviderProps["session"]) => act(async () => root.render(page(session)));
 
 test("a static page begins without a session, and takes the one that follows it without asking", async () => {
@@ -151,10 +152,11 @@ test.for([
   { asPath: "/cart#address", replaces: [], reloads: true },
 ])("in the Pages Router, a change reloads the document only if it must: $asPath", async ({ asPath, replaces, reloads }) => {
   const replace = vi.fn();
-  const router = { asPath, replace } as unknown as NextRouter;
+  const router = { asPath, replace, events: new EventEmitter() } as unknown as NextRouter;
   await act(async () => root.render(<RouterContext value={router}>{page(ada(1))}</RouterContext>));
   await act(async () => void window.dispatchEvent(new Event("online")));
   expect(refresh.mock.calls.length > 0).toBe(reloads);
+  await nextTask();
   expect(replace.mock.calls).toEqual(replaces);
 });
 
@@ -170,9 +172,11 @@ test.for([
   await act(async () => render(ada(1)));
   await act(async () => void events.emit("routeChangeStart"));
   await act(async () => void window.dispatchEvent(new Event("online")));
+  await nextTask();
   expect(replace).not.toHaveBeenCalled();
   await act(async () => render(ada(version)));
   await act(async () => void events.emit(end));
+  await nextTask();
   expect(replace).toHaveBeenCalledTimes(replaces);
 });
 
@@ -182,13 +186,28 @@ test.for([
   { from: "ada", to: "ada", reloads: 0 },
   { from: null, to: "ada", reloads: 0 },
 ])("in the Pages Router, the document reloads when a user leaves: %o", async ({ from, to, reloads }) => {
-  const router = { asPath: "/", replace: vi.fn(), reload: vi.fn() } as unknown as NextRouter;
+  const router = { asPath: "/", replace: vi.fn(), reload: vi.fn(), events: new EventEmitter() } as unknown as NextRouter;
   const session = { ...ada(1), id: "2", user_id: to, created_at: "2026-01-02T00:00:00.000Z" };
   await act(async () => root.render(<RouterContext value={router}>{page({ ...ada(1), user_id: from })}</RouterContext>));
   fetch.mockImplementation(async () => (to ? Response.json({ session }) : new Response(null, { status: 401 })));
   await act(async () => void window.dispatchEvent(new Event("online")));
+  await nextTask();
+  expect(router.replace).toHaveBeenCalledOnce();
+  expect(router.reload).not.toHaveBeenCalled();
+  await act(async () => router.events.emit("routeChangeComplete"));
   expect(router.reload).toHaveBeenCalledTimes(reloads);
-  expect(router.replace).toHaveBeenCalledTimes(1 - reloads);
+});
+
+test("in the Pages Router, a change doesn't cancel a navigation that is announced late", async ({ onTestFinished }) => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const router = { asPath: "/", replace: vi.fn(), events: new EventEmitter() } as unknown as NextRouter;
+  await act(async () => root.render(<RouterContext value={router}>{page(ada(1))}</RouterContext>));
+  await act(async () => void window.dispatchEvent(new Event("online")));
+  expect(place.textContent).toBe("authenticated 2");
+  await act(async () => router.events.emit("routeChangeStart"));
+  vi.advanceTimersByTime(1);
+  expect(router.replace).not.toHaveBeenCalled();
 });
 
 test("without the provider's session, a change of the data is rendered once", async () => {
