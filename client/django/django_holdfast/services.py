@@ -288,8 +288,8 @@ def is_barred(session: UserSession) -> bool:
         return False
     except SynchronousOnlyOperation:
         return _is_barred_in_thread(session)
-    except DatabaseError:
-        if users.have_table():
+    except DatabaseError as error:
+        if not users.is_missing_table(error):
             raise
         user = None
     if user is None:  # another service's user may never have existed here

@@ -101,10 +101,12 @@ def _backends(method: str) -> List[Any]:
     return [each for each in get_backends() if hasattr(each, method)] if settings.AUTHENTICATION_BACKENDS else []
 
 
-def have_table() -> bool:
-    """Reports whether the users' table exists. A service that only reads a frontend's sessions may never migrate."""
+def is_missing_table(error: Exception) -> bool:
+    """Reports whether a query failed because there is no user table, as in a service that never runs ``migrate``."""
     model = get_user_model()
-    return model._meta.db_table in connections[model._default_manager.db].introspection.table_names(include_views=True)
+    table, database = model._meta.db_table, connections[model._default_manager.db]
+    # The list alone proves nothing, because it omits the tables of other schemas.
+    return table in str(error) and table not in database.introspection.table_names(include_views=True)
 
 
 def find(user_id):

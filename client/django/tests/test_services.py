@@ -239,8 +239,10 @@ class UserQueryTests(TransactionTestCase):
     def test_a_missing_table_has_no_users_but_other_errors_are_raised(self) -> None:
         ada = new_user("ada")
         own, frontends = SessionService.create_session(ada), frontend_login(ada.pk)
-        with mock.patch("django_holdfast.users.find", side_effect=OperationalError), self.assertRaises(OperationalError):
-            SessionService.validate_session(frontends.token)
+        for table in ("auth_user", '"other_schema"."auth_user"'):
+            with mock.patch("django_holdfast.users.find", side_effect=OperationalError("auth_user is locked")):
+                with mock.patch.object(ada._meta, "db_table", table), self.assertRaises(OperationalError):
+                    SessionService.validate_session(frontends.token)
         with transaction.atomic(), connection.cursor() as cursor:
             cursor.execute(f"DROP TABLE {ada._meta.db_table}")
             self.assertEqual([SessionService.validate_session(each.token) for each in (own, frontends)], [None, frontends])
