@@ -148,22 +148,23 @@ function RenderedSession(
   }, [isPending]);
   useEffect(() => {
     if (known === undefined || isNavigating) return;
-    // A reload clears a former user's data from caches in modules, such as SWR's. It waits for the next page to load,
-    // because it would cancel the navigation in `await signOut(); router.push("/")`.
-    const mustReload = pagesRouter && userBefore.current && userBefore.current !== session?.user_id;
-    if (mustReload) pagesRouter.events.on("routeChangeComplete", () => pagesRouter.reload());
-    if (before.current !== undefined && known !== before.current && (known !== rendered || mustReload)) {
-      // In the Pages Router, `refresh` reloads the document. Only a URL with a fragment needs that: `replace` would just scroll.
-      if (pagesRouter && !pagesRouter.asPath.includes("#")) {
-        renderUnlessLeaving(pagesRouter);
+    const previous = before.current;
+    if (pagesRouter && userBefore.current && userBefore.current !== session?.user_id) {
+      reload(pagesRouter); // clears the former user's data from caches in modules, such as SWR's
+    } else if (previous !== undefined && known !== previous && known !== rendered) {
+      if (pagesRouter?.asPath.includes("#")) {
+        reload(pagesRouter); // `replace` would only scroll
+      } else if (pagesRouter) {
+        // A shallow or failed navigation renders nothing, so compare again after it.
+        renderUnlessLeaving(pagesRouter, () => (before.current = previous));
       } else {
-        const isOtherSession = known.split(".")[0] !== before.current.split(".")[0];
+        const isOtherSession = known.split(".")[0] !== previous.split(".")[0];
         // Without a `source`, every refresh would seem discarded.
         if (source !== undefined || isOtherSession) outdated.current = { source };
         startTransition(() => router.refresh());
         // Logins and logouts often end with `router.push("/"); router.refresh()`. The router of Next.js 15 then hangs,
         // unless another action waits behind the refresh that the navigation discards.
-        if (!pagesRouter && isOtherSession) router.refresh();
+        if (isOtherSession) router.refresh();
       }
     }
     before.current = known;
@@ -174,10 +175,20 @@ function RenderedSession(
   return null;
 }
 
+/** Reloads at once, so that the app's own navigation comes later and wins, as in `await signOut(); router.push("/")`. */
+function reload(router: NextRouter): void {
+  router.reload();
+  router.events.on("routeChangeStart", (url: string) => location.assign(url));
+  router.events.on("routeChangeComplete", () => router.reload()); // the router's `pushState` may have canceled the load
+}
+
 /** Renders the page again, unless the app has just called `push`. The Pages Router announces that a moment late. */
-function renderUnlessLeaving(router: NextRouter): void {
+function renderUnlessLeaving(router: NextRouter, onLeaving: () => void): void {
   let isLeaving = false;
-  const listener = (): void => void (isLeaving = true);
+  const listener = (): void => {
+    isLeaving = true;
+    onLeaving();
+  };
   router.events.on("routeChangeStart", listener);
   setTimeout(() => {
     router.events.off("routeChangeStart", listener);

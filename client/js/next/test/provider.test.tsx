@@ -148,14 +148,14 @@ test("below a basePath, the browser calls the routes there, and finds the login 
 });
 
 test.for([
-  { asPath: "/cart?step=2", replaces: [["/cart?step=2", undefined, { scroll: false }]], reloads: false },
-  { asPath: "/cart#address", replaces: [], reloads: true },
+  { asPath: "/cart?step=2", replaces: [["/cart?step=2", undefined, { scroll: false }]], reloads: 0 },
+  { asPath: "/cart#address", replaces: [], reloads: 1 },
 ])("in the Pages Router, a change reloads the document only if it must: $asPath", async ({ asPath, replaces, reloads }) => {
   const replace = vi.fn();
-  const router = { asPath, replace, events: new EventEmitter() } as unknown as NextRouter;
+  const router = { asPath, replace, reload: vi.fn(), events: new EventEmitter() } as unknown as NextRouter;
   await act(async () => root.render(<RouterContext value={router}>{page(ada(1))}</RouterContext>));
   await act(async () => void window.dispatchEvent(new Event("online")));
-  expect(refresh.mock.calls.length > 0).toBe(reloads);
+  expect(router.reload).toHaveBeenCalledTimes(reloads);
   await nextTask();
   expect(replace.mock.calls).toEqual(replaces);
 });
@@ -191,11 +191,15 @@ test.for([
   await act(async () => root.render(<RouterContext value={router}>{page({ ...ada(1), user_id: from })}</RouterContext>));
   fetch.mockImplementation(async () => (to ? Response.json({ session }) : new Response(null, { status: 401 })));
   await act(async () => void window.dispatchEvent(new Event("online")));
-  await nextTask();
-  expect(router.replace).toHaveBeenCalledOnce();
-  expect(router.reload).not.toHaveBeenCalled();
-  await act(async () => router.events.emit("routeChangeComplete"));
   expect(router.reload).toHaveBeenCalledTimes(reloads);
+  await nextTask();
+  expect(router.replace).toHaveBeenCalledTimes(1 - reloads);
+
+  const assign = vi.spyOn(location, "assign").mockReturnValue();
+  await act(async () => router.events.emit("routeChangeStart", "/goodbye"));
+  expect(assign.mock.calls).toEqual(reloads ? [["/goodbye"]] : []);
+  await act(async () => router.events.emit("routeChangeComplete"));
+  expect(router.reload).toHaveBeenCalledTimes(2 * reloads);
 });
 
 test("in the Pages Router, a change doesn't cancel a navigation that is announced late", async ({ onTestFinished }) => {
@@ -208,6 +212,9 @@ test("in the Pages Router, a change doesn't cancel a navigation that is announce
   await act(async () => router.events.emit("routeChangeStart"));
   vi.advanceTimersByTime(1);
   expect(router.replace).not.toHaveBeenCalled();
+  await act(async () => router.events.emit("routeChangeComplete"));
+  vi.advanceTimersByTime(1);
+  expect(router.replace, "after a shallow navigation").toHaveBeenCalledOnce();
 });
 
 test("without the provider's session, a change of the data is rendered once", async () => {
