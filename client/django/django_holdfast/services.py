@@ -14,7 +14,7 @@ import json
 import logging
 import re
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from contextvars import copy_context
 from datetime import timedelta
 from typing import Any, Dict, Iterable, List, Optional, Union
@@ -282,8 +282,12 @@ class SessionService:
 
 def is_barred(session: UserSession) -> bool:
     """Reports whether Django would reject its own session for this user, who is inactive, suspended, or deleted."""
+    if session.user_id is None:
+        return False
+    is_own = passwords.has_user_here(session)
     try:
-        user = session.user
+        with nullcontext() if is_own else users.savepoint():
+            user = session.user
     except (ImproperlyConfigured, LookupError):  # a site without users, or without a database
         return False
     except SynchronousOnlyOperation:
@@ -293,7 +297,7 @@ def is_barred(session: UserSession) -> bool:
             raise
         user = None
     if user is None:  # another service's user may never have existed here
-        return session.user_id is not None and passwords.has_user_here(session)
+        return is_own
     # The backends may be meant only for staff, so they can reject only a user whom they accepted at the login.
     return not users.may_authenticate(user) or passwords.was_accepted(session) and users.is_rejected(user)
 
@@ -350,13 +354,15 @@ def begin(
 
 def replace(user: Any, body: Dict[str, Any], headers: Dict[str, Any], request: HttpRequest) -> UserSession:
     """Creates a session, and ends the browser's old one."""
-    old = browser.session_of(request)
-    if browser.shown_before_login(request):
+    old, shown = browser.session_of(request), browser.shown_before_login(request)
+    if shown:
         browser.plain(request)._holdfast_replaced = old
     if old is not None and old.user_id in (None, body["user_id"]):
         headers = {**headers, "Holdfast-Session": old.token}
     elif old is not None:  # create() cannot replace the session of another user, so end that session first
         SessionService.invalidate_session(old)
+    elif user is not None and TOKEN.fullmatch(shown) and SessionService.get_session(shown):
+        end_barred(request)
     return create(user, body, headers)
 
 

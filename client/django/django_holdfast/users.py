@@ -5,13 +5,14 @@ functions accept a user object, or the id in the cluster.
 """
 
 import logging
+from contextlib import nullcontext
 from functools import lru_cache
-from typing import Any, Callable, Dict, List, Optional, Sequence
+from typing import Any, Callable, ContextManager, Dict, List, Optional, Sequence
 
 from django.conf import settings
 from django.contrib.auth import get_backends, get_user_model
 from django.core.exceptions import ImproperlyConfigured, ValidationError
-from django.db import connections
+from django.db import connections, transaction
 from django.db.models import Model
 from django.utils.module_loading import import_string
 
@@ -99,6 +100,12 @@ def is_rejected(user: Any) -> bool:
 def _backends(method: str) -> List[Any]:
     """Returns the authentication backends that have a method."""
     return [each for each in get_backends() if hasattr(each, method)] if settings.AUTHENTICATION_BACKENDS else []
+
+
+def savepoint() -> ContextManager[None]:
+    """Keeps a failed query for a user from aborting the caller's transaction, as it would in PostgreSQL."""
+    alias = get_user_model()._default_manager.db
+    return transaction.atomic(alias) if connections[alias].in_atomic_block else nullcontext()
 
 
 def is_missing_table(error: Exception) -> bool:

@@ -226,6 +226,11 @@ class ServiceTests(TestCase):
             call_command("dumpdata", "--all")
 
 
+def abort_like_postgresql(execute: Callable[..., object], *query: object) -> object:
+    with transaction.mark_for_rollback_on_error():
+        return execute(*query)
+
+
 class UserQueryTests(TransactionTestCase):
     def test_a_coroutine_can_validate_a_frontends_session(self) -> None:
         async def is_valid(token: str) -> bool:
@@ -246,6 +251,9 @@ class UserQueryTests(TransactionTestCase):
         with transaction.atomic(), connection.cursor() as cursor:
             cursor.execute(f"DROP TABLE {ada._meta.db_table}")
             self.assertEqual([SessionService.validate_session(each.token) for each in (own, frontends)], [None, frontends])
+            with connection.execute_wrapper(abort_like_postgresql):
+                self.assertEqual(SessionService.validate_session(frontends.token), frontends)
+            self.assertFalse(transaction.get_rollback())
             transaction.set_rollback(True)
 
 
@@ -547,6 +555,16 @@ class RestTests(TestCase):
                     with mock.patch("django_holdfast.middleware.logger"):
                         self.assertEqual(self.client.post("/logout/").status_code, status)
                 self.assertContains(self.client.get("/"), "nobody")
+
+    def test_another_users_login_ends_an_inactive_users_session_but_a_guests_does_not(self) -> None:
+        session = SessionService.create_session(self.ada)
+        get_user_model().objects.update(is_active=False)
+        bob = new_user("bob")
+        self.addCleanup(SessionService.invalidate_all_sessions, bob)
+        for user in (None, bob):
+            request = self.client.get("/public/", HTTP_COOKIE=f"holdfast={session.token}").wsgi_request
+            SessionService.create_session(user, request=request)
+            self.assertEqual(is_live(session), user is None)
 
     def test_djangos_logout_holds_for_an_inactive_user(self) -> None:
         get_user_model().objects.update(is_active=False)
