@@ -174,6 +174,10 @@ func cacheInsideTheVisit(t *testing.T, s *shop) {
 		b := s.browser(t)
 		b.get("/", page).submit("Log in", url.Values{"user": {user}, "password": {"lighthouse"}})
 		b.get("/cached").wantText(user, 1)
+		b.get("/cached-response").wantText(user, 1)
+		if r := b.get("/translated").want(200); !r.lists("Vary", "Accept-Language", "Cookie") {
+			r.failf("want the handler's Vary and the session's")
+		}
 	}
 }
 
