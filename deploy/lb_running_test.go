@@ -10,7 +10,9 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -38,7 +40,21 @@ func runBalancer(t *testing.T, name string, nodes []string) (addr string) {
 	t.Cleanup(children.KillAll)
 	addr = must.Get(harness.StartBalancer(&children, name, "lb", dir, nodes))(t)
 	must.Do(t, harness.AwaitUse(t.Context(), addr, "n1", "n2", "n3"))
+	if name == "apache2" && runtime.GOOS == "linux" {
+		unlinkSharedMemory(t, filepath.Join(dir, "pid"))
+	}
 	return addr
+}
+
+// unlinkSharedMemory removes the files that Apache would leave when it's killed. SIGTERM would wait for open requests.
+func unlinkSharedMemory(t *testing.T, pidFile string) {
+	t.Helper()
+	pid := strings.TrimSpace(string(must.Get(os.ReadFile(pidFile))(t)))
+	for path := range strings.FieldsSeq(string(must.Get(os.ReadFile("/proc/" + pid + "/maps"))(t))) {
+		if strings.HasPrefix(path, "/dev/shm/ShM.") {
+			must.Do(t, os.RemoveAll(path))
+		}
+	}
 }
 
 // send sends one request on a connection of its own, because Go repeats some requests if a reused connection breaks.
