@@ -71,7 +71,7 @@ chaos: chaos-bins ## Find faults: inject FAULTS=kill-leader,cut-leader (or degre
 crashpoints: ## Find faults: crash real nodes at each crash point of their code, and check all answers
 	$(MAKE) chaos FAULTS=crash FOR=1s
 
-chaos-all: chaos-bins ## Find faults: inject all faults on three and on five nodes, for FOR=2m each
+chaos-all: chaos-bins ## Find faults: inject all faults on three and on five nodes, each at least once, and for at least FOR (default 10s) per run
 	$(CHAOS) -nodes 3,5 -for $(FOR) $(ARGS)
 
 chaos-short: build build-js bin/relay ## Find faults: a short run for every commit: a few faults on three and on five nodes, in about 5 minutes
