@@ -12,8 +12,9 @@ import (
 )
 
 // secretText matches tokens, keys and JWTs, whole or truncated, that a caller has put into a path by mistake. It looks
-// for their prefixes, and for 40 or more base64url characters in a row, which no path of this API has.
-var secretText = regexp.MustCompile(`(?i:hf[skorp]_)[^/]*|[\w-]{40,}(\.[\w-]*)*`)
+// for their prefixes, and for 40 or more base64url characters in a row, which no path of this API has. A key from Render
+// is in standard base64, so it may contain slashes.
+var secretText = regexp.MustCompile(`(?i:hf[skorp]_)(?:(?:[A-Za-z\d+/]|%2[BbFf]){43})?[^/]*|[\w-]{40,}(\.[\w-]*)*`)
 
 // maxLoggedPath limits the length of a path in a log line.
 const maxLoggedPath = 512

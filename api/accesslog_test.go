@@ -50,3 +50,12 @@ func TestAccessLog_EscapesInputAndOmitsSecrets(t *testing.T) {
 		}
 	}
 }
+
+func TestAccessLog_HidesKeyFromRender(t *testing.T) {
+	n := NewNode(t, nil)
+	rest := strings.Repeat("R", 39)
+	n.Secret(rest)
+	for _, start := range []string{"hfk_a+b/", "hfk_a%2Bb/", "hfk_a+b%2F"} {
+		n.Do("GET", "/api/"+start+rest+"/x", "").Want(404)
+	}
+}

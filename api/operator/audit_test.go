@@ -42,6 +42,7 @@ func TestAudit_ReasonInAnySpelling(t *testing.T) {
 		{`"reason":"` + strings.Repeat("<", session.MaxReasonBytes) + `"`, `{"reason":"` + strings.Repeat("<", session.MaxReasonBytes) + `"}`},
 		{`"reason":"` + quotes + `","tenant_id":"` + quotes + `"`, `{"reason":"` + quotes + `","tenant_id":"` + quotes + `"}`},
 		{`"reason":"\u0068fk_SECRET"`, `{"reason":"***"}`},
+		{`"reason":"hfk_a+b/SECRET"`, `{"reason":"***"}`},
 		{`"reason":"the key \u0068\u0066k\u005fSECRET"`, `{"reason":"the key ***"}`},
 	} {
 		n.Do("POST", "/api/sessions/impersonate/", `{"user_id":"u1",`+c.body+`}`, Bearer(n.Service), Beside(staff)).Want(201)

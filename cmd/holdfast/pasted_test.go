@@ -135,3 +135,10 @@ func TestKeyFiles_WorkAsPasted(t *testing.T) {
 		t.Errorf("a whole line of an env file: %d %s", code, errs)
 	}
 }
+
+func TestUsageError_HidesKeyFromRender(t *testing.T) {
+	_, _, errs := holdfast(t, nil, "cluster", "status", "-o", "hfk_a+b/"+strings.Repeat("r", 39))
+	if !strings.Contains(errs, `"***"`) {
+		t.Error(errs)
+	}
+}
