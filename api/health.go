@@ -110,6 +110,11 @@ func (s *Server) othersHaveRoom(ctx context.Context) bool {
 	return slices.ContainsFunc(s.cluster.Ready(ctx), func(c Check) bool { return c.Name == CheckDisk && !c.OK })
 }
 
+// cutOff reports whether this node is unready because no leader has confirmed its state recently.
+func (s *Server) cutOff(ctx context.Context) bool {
+	return slices.ContainsFunc(s.cluster.Ready(ctx), func(c Check) bool { return c.Name == "fresh" && !c.OK })
+}
+
 func readDrainCode(c *request.Call) (int, error) {
 	text, there, err := c.Query("draincode")
 	if err != nil || !there {

@@ -61,7 +61,7 @@ func New(cfg Config, services Services, cluster Cluster) (*Server, error) {
 	cfg.normalise()
 	s := &Server{cfg: cfg, services: services, sessions: services.Sessions, cluster: cluster, log: cfg.Logger}
 	s.calls = request.NewNode(cfg.CallConfig, request.Services{
-		Sessions: services.Sessions, Events: services.Events, Applied: cluster.Applied, OthersHaveRoom: s.othersHaveRoom,
+		Sessions: services.Sessions, Events: services.Events, Applied: cluster.Applied, OthersHaveRoom: s.othersHaveRoom, CutOff: s.cutOff,
 	})
 	s.items = items.Server{Store: services.Items}
 	s.forward = forward.Server{
@@ -164,9 +164,6 @@ func (s *Server) Shutdown(ctx context.Context) error {
 func (s *Server) serve(w http.ResponseWriter, r *http.Request, staff *auth.Staff) {
 	c := s.calls.Begin(w, r, staff)
 	defer c.End()
-	if _, inBatch := r.Context().(neverWait); inBatch {
-		c.EndWithRequest()
-	}
 	s.metrics.inFlight.Add(1)
 	var endSpan func(Traced)
 	defer func() { s.finishCall(c, endSpan, recover()) }()
@@ -214,8 +211,6 @@ func (s *Server) admit(c *request.Call) error {
 	}
 	if c.Request.ProtoMajor == 2 {
 		trimValues(c.Request.Header)
-	}
-	if c.Request.TLS != nil {
 		return checkHeadSize(c.Request)
 	}
 	return nil

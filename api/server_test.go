@@ -135,16 +135,18 @@ func TestRequest_FailsOnlyIfNodeIsLate(t *testing.T) {
 	EachProtocol(t, func(c *api.Config) { c.RequestTimeout = 20 * time.Second }, func(t *testing.T, n *Node) {
 		for _, c := range []struct {
 			lag, clientTimeout time.Duration
+			fresh              bool
 			logged             string
 		}{
-			{400 * time.Millisecond, time.Millisecond, `"status":200,.*"duration_ms":400,`},
-			{time.Hour, time.Millisecond, `"status":503,.*"duration_ms":500,`},
-			{2 * time.Second, time.Second, `"status":503,.*"duration_ms":1000,`},
-			{19 * time.Second, time.Minute, `"status":200,.*"duration_ms":19000,`},
-			{time.Hour, time.Minute, `"status":503,.*"duration_ms":20000,`},
+			{400 * time.Millisecond, time.Millisecond, true, `"status":499,.*"duration_ms":1,`},
+			{time.Hour, time.Millisecond, false, `"status":503,.*"duration_ms":1,`},
+			{2 * time.Second, time.Second, true, `"status":503,.*"duration_ms":1000,`},
+			{19 * time.Second, time.Minute, true, `"status":200,.*"duration_ms":19000,`},
+			{time.Hour, time.Minute, true, `"status":503,.*"duration_ms":20000,`},
 		} {
 			n.Sessions.Mu.Lock()
 			n.Sessions.Lag = c.lag
+			n.Cluster.Checks = []api.Check{{Name: "fresh", OK: c.fresh}}
 			n.Sessions.Mu.Unlock()
 			before := len(n.Log.String())
 			ctx, cancel := context.WithTimeout(t.Context(), c.clientTimeout)
@@ -302,3 +304,19 @@ func (panicking) Is(error) bool { panic("looked at") }
 type zeros struct{}
 
 func (zeros) Read(p []byte) (int, error) { clear(p); return len(p), nil }
+
+// A node that was frozen finds requests whose clients left long ago. They wait until it has caught up, and must not run then.
+func TestAbandonedWrite_DoesNotBeginAfterItsClientHasLeft(t *testing.T) {
+	EachProtocol(t, nil, func(t *testing.T, n *Node) {
+		n.Sessions.Mu.Lock()
+		n.Sessions.Lag = 200 * time.Millisecond
+		n.Sessions.Mu.Unlock()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+		defer cancel()
+		<-n.Begin(ctx, "DELETE", "/api/items/shop/?owner=ada")
+
+		n.Do("PUT", "/api/items/shop/login/", "v", Bearer(n.Service), "Holdfast-TTL: 60", "Holdfast-Owner: ada").Want(201)
+		time.Sleep(time.Second)
+		n.Do("GET", "/api/items/shop/login/", "", Bearer(n.Service)).Want(200)
+	})
+}

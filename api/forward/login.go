@@ -202,10 +202,7 @@ func (s *Server) logIn(c *request.Call, app App, begun *sso.Attempt) error {
 		return err
 	}
 
-	if c.Request.Context().Err() != nil {
-		return request.ErrAbandoned // nobody would get the session's token
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.Request.Context()), s.RequestTimeout) // the provider may have used up the call's time
+	ctx, cancel := context.WithTimeout(c.Request.Context(), s.RequestTimeout) // the provider may have used up the call's time
 	defer cancel()
 	created, err := s.Sessions.Create(ctx, req)
 	if err != nil {
@@ -257,6 +254,9 @@ func (s *Server) showFailure(c *request.Call, begun *sso.Attempt, err error) err
 	failed, ok := errors.AsType[*sso.Failure](err)
 	if !ok {
 		return err
+	}
+	if c.Request.Context().Err() != nil {
+		return request.ErrAbandoned // a browser that leaves must not look like a provider that fails
 	}
 	if failed.Status >= http.StatusInternalServerError && c.MayNote("forward login") {
 		c.Log().Warn("a forward authentication login failed", "error", failed.Problem, "remedy", failed.Remedy)

@@ -2,6 +2,7 @@ package sso
 
 import (
 	"cmp"
+	"context"
 	"crypto/rand"
 	"net/http"
 	"net/url"
@@ -46,7 +47,7 @@ func (begun *Attempt) Began() time.Time { return time.UnixMilli(begun.Until).Add
 
 // Begin redirects the browser to the provider, which sends it back to the URL "callback".
 func (c *Client) Begin(w http.ResponseWriter, r *http.Request, callback string, begun *Attempt) error {
-	ctx, cancel := providerContext(r)
+	ctx, cancel := context.WithTimeout(r.Context(), timeout)
 	defer cancel()
 	endpoints, err := c.endpoints(ctx)
 	if err != nil {

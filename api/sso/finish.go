@@ -30,7 +30,7 @@ func (c *Client) Finish(r *http.Request, clientIP, callback string, begun *Attem
 	if code := query.Get("error"); code != "" {
 		return Result{}, c.rejectedLogin(code, query.Get("error_description"))
 	}
-	ctx, cancel := providerContext(r)
+	ctx, cancel := context.WithTimeout(r.Context(), timeout)
 	defer cancel()
 	endpoints, err := c.endpoints(ctx)
 	if err != nil {

@@ -108,12 +108,6 @@ func Open(cfg Config) (*Client, error) {
 	return &Client{cfg: cfg, provider: provider, rejections: newRejections(cfg.Now), http: httpclient.New(provider.Transport(), timeout)}, nil
 }
 
-// providerContext limits the calls to the provider for a browser's request. It outlasts that request, because a browser that leaves
-// must not look like a provider that fails.
-func providerContext(r *http.Request) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.WithoutCancel(r.Context()), timeout)
-}
-
 // Close aborts running downloads and waits for their goroutines.
 func (c *Client) Close() error { return c.provider.Close() }
 

@@ -9,20 +9,11 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-const (
-	// patience is how long after its start a request continues although its client has left. A healthy node finishes in that time,
-	// so the metrics and the log get the real result. A node that is stuck still fails, however early its clients give up.
-	patience = 500 * time.Millisecond
-	// maxAbandoned limits how many such requests continue at once. Otherwise they would keep an overload going.
-	maxAbandoned = 16
-)
-
-// deadlineContext works like context.WithTimeout, but starts its timer only when a caller waits on it. Most requests are
-// reads that never block, and a timer would add about 5% to their CPU time. It may outlast its parent until its patience has passed.
+// deadlineContext works like context.WithDeadline, but starts its timer only when a caller waits on it. Most requests are
+// reads that never block, and a timer would add about 5% to their CPU time.
 type deadlineContext struct {
-	parent            context.Context
-	call              *Call
-	patience, timeout time.Duration // since the call's start
+	parent context.Context
+	at     time.Time
 
 	once    sync.Once
 	started atomic.Bool // the next two fields are set
@@ -32,46 +23,30 @@ type deadlineContext struct {
 
 func (d *deadlineContext) start() context.Context {
 	d.once.Do(func() {
-		defer d.started.Store(true)
-		at, _ := d.Deadline()
-		if time.Since(d.call.Started) >= d.patience {
-			d.timed, d.cancel = context.WithDeadline(d.parent, at)
-			return
-		}
-		timed, cancel := context.WithDeadline(context.WithoutCancel(d.parent), at)
-		unwatch := context.AfterFunc(d.parent, func() { d.linger(timed); cancel() })
-		d.timed, d.cancel = timed, func() { unwatch(); cancel() }
+		d.timed, d.cancel = context.WithDeadline(d.parent, d.at)
+		d.started.Store(true)
 	})
 	return d.timed
 }
 
-// linger waits while an abandoned request may continue.
-func (d *deadlineContext) linger(work context.Context) {
-	select {
-	case d.call.node.abandoned <- struct{}{}:
-	default:
-		return
-	}
-	select {
-	case <-work.Done():
-	case <-time.After(d.patience - time.Since(d.call.Started)):
-	}
-	<-d.call.node.abandoned
-}
-
-// stop releases the timers, if there are any.
+// stop releases the timer, if there is one.
 func (d *deadlineContext) stop() {
 	if d.started.Load() {
 		d.cancel()
 	}
 }
 
-func (d *deadlineContext) Deadline() (time.Time, bool) { return d.call.Started.Add(d.timeout), true }
+func (d *deadlineContext) Deadline() (time.Time, bool) {
+	if earlier, ok := d.parent.Deadline(); ok && earlier.Before(d.at) {
+		return earlier, true
+	}
+	return d.at, true
+}
 
 func (d *deadlineContext) Done() <-chan struct{} { return d.start().Done() }
 
 func (d *deadlineContext) Err() error {
-	if !d.started.Load() && d.parent.Err() == nil && time.Since(d.call.Started) < d.timeout {
+	if !d.started.Load() && d.parent.Err() == nil && time.Until(d.at) > 0 {
 		return nil
 	}
 	return d.start().Err()

@@ -2,7 +2,6 @@ package request
 
 import (
 	"context"
-	"net/http"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,7 +20,7 @@ func TestDeadline_EndsLikeATimer(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				parent, cancel := context.WithCancel(context.WithValue(t.Context(), key{}, name))
 				defer cancel()
-				d := &deadlineContext{parent: parent, call: &Call{Started: time.Now()}, timeout: time.Second}
+				d := &deadlineContext{parent: parent, at: time.Now().Add(time.Second)}
 				defer d.stop()
 				var ctx context.Context = d
 				if waits {
@@ -29,7 +28,7 @@ func TestDeadline_EndsLikeATimer(t *testing.T) {
 					defer cancel()
 					ctx = child
 				}
-				if at, _ := ctx.Deadline(); ctx.Err() != nil || ctx.Value(key{}) != name || !at.Equal(d.call.Started.Add(time.Second)) || d.started.Load() != waits {
+				if at, _ := ctx.Deadline(); ctx.Err() != nil || ctx.Value(key{}) != name || !at.Equal(d.at) || d.started.Load() != waits {
 					t.Errorf("%s, waiting %v: at first %v, %v, %v, timer %v", name, waits, ctx.Err(), ctx.Value(key{}), at, d.started.Load())
 				}
 				c.end(cancel)
@@ -41,23 +40,4 @@ func TestDeadline_EndsLikeATimer(t *testing.T) {
 			})
 		}
 	}
-}
-
-func TestDeadline_FewAbandonedRequestsContinue(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		node := NewNode(Config{RequestTimeout: time.Hour}, Services{})
-		left, cancel := context.WithCancel(t.Context())
-		cancel()
-		for range 2 { // the second round needs the places of the first
-			for i := range maxAbandoned + 1 {
-				c := node.Begin(nil, new(http.Request).WithContext(left), nil)
-				c.Ctx.Done()
-				synctest.Wait()
-				if continues := c.Ctx.Err() == nil; continues != (i < maxAbandoned) {
-					t.Errorf("request %d continues: %v", i+1, continues)
-				}
-			}
-			time.Sleep(2 * patience)
-		}
-	})
 }

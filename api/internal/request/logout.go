@@ -2,6 +2,7 @@ package request
 
 import (
 	"cmp"
+	"context"
 
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -57,8 +58,8 @@ func (c *Call) AwaitNodes(index session.Index, listAll bool) (fields []byte) {
 // RequestTimeout, because a timeout error would suggest that the sessions have not ended. If it returns an error, the
 // nodes in "missing" may still accept the sessions for a while.
 func (c *Call) AppliedEverywhere(index session.Index) (on, missing []string, err error) {
-	ctx := &deadlineContext{parent: c.Request.Context(), call: c, patience: patience, timeout: c.LastMoment().Sub(c.Started)}
-	defer ctx.stop()
+	ctx, cancel := context.WithDeadline(c.Request.Context(), c.LastMoment())
+	defer cancel()
 	on, missing, err = c.node.services.Applied(ctx, index.Index)
 	if err != nil {
 		c.Log().Warn("some nodes may still accept the sessions ended by a log out everywhere",

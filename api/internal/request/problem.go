@@ -21,9 +21,11 @@ import (
 
 var problemContent = []string{"application/problem+json"}
 
-// statusAbandoned is what the log and the metrics show if a client has left a call that takes long on a healthy node too, such as
-// a download. The number is nginx's.
+// statusAbandoned is what the log and the metrics show if a client has left, and the node isn't to blame. The number is nginx's.
 const statusAbandoned = 499
+
+// lateAfter is the time in which a healthy node responds. If a client leaves later, its request counts as the node's failure.
+const lateAfter = 500 * time.Millisecond
 
 // ErrAbandoned ends a call with statusAbandoned.
 var ErrAbandoned = errors.New("the client has disconnected")
@@ -72,6 +74,14 @@ func (c *Call) Fail(err error) {
 		c.SetHeader(HeaderRetryAfter, "1")
 	}
 	c.Problem(code, kind.Status, detail, nil)
+	if c.Status == http.StatusServiceUnavailable && c.leftEarly() {
+		c.Status = statusAbandoned // the response stays a 503, because a client that has only stopped sending still reads it
+	}
+}
+
+// leftEarly reports whether the client has disconnected while a response could still be expected.
+func (c *Call) leftEarly() bool {
+	return c.Request.Context().Err() != nil && time.Since(c.Started) < lateAfter && !c.node.services.CutOff(c.Ctx)
 }
 
 // inSeconds returns a duration in seconds, rounded up.

@@ -83,6 +83,7 @@ type Services struct {
 	}
 	Applied        func(ctx context.Context, index uint64) (on, missing []string, err error) // see operator.Cluster
 	OthersHaveRoom func(context.Context) bool                                                // whether a majority has disk space, but this node doesn't
+	CutOff         func(context.Context) bool                                                // whether this node has had no leader for too long to serve reads
 }
 
 // Node is what the calls of one server share.
@@ -99,7 +100,6 @@ type Node struct {
 	limits         rateLimits
 	notes          noteLimiter
 	bodies         heldBodies
-	abandoned      chan struct{} // has an element for each request that continues without its client
 	rejectedLogins *rate.Limiter // limits NoteRejectedLogin
 
 	streams    context.Context // ends with Drain, because open event streams would delay the shutdown
@@ -112,7 +112,6 @@ func NewNode(cfg Config, services Services) *Node {
 		cfg: cfg, services: services, nodeHeader: []string{cfg.NodeID}, proxies: cfg.TrustedProxies,
 		cookies: newCookieJar(cfg.Cookie, cfg.InsecureCookies), origins: http.NewCrossOriginProtection(),
 		bodies:         heldBodies{freed: make(chan struct{}, 1)},
-		abandoned:      make(chan struct{}, maxAbandoned),
 		rejectedLogins: rate.NewLimiter(rejectedLoginRate, rejectedLoginBurst),
 		limits: rateLimits{
 			addresses: newLimit(cfg.RatePerAddress, cfg.RateBurst),
@@ -143,7 +142,7 @@ func (n *Node) Draining() bool { return n.streams.Err() != nil }
 // call's route, and call End.
 func (n *Node) Begin(w http.ResponseWriter, r *http.Request, staff *auth.Staff) *Call {
 	c := &Call{node: n, w: w, Request: r, Started: time.Now(), ID: newRequestID(), Staff: staff, SentKey: noKey, Caller: caller{Key: noKey}}
-	c.deadline = deadlineContext{parent: r.Context(), call: c, patience: patience, timeout: n.cfg.RequestTimeout}
+	c.deadline.parent, c.deadline.at = r.Context(), c.Started.Add(n.cfg.RequestTimeout)
 	c.Ctx = &c.deadline
 	if staff != nil {
 		c.Caller = caller{Credential: CredentialKey, Key: new(staff.Credential())}
@@ -151,9 +150,6 @@ func (n *Node) Begin(w http.ResponseWriter, r *http.Request, staff *auth.Staff) 
 	}
 	return c
 }
-
-// EndWithRequest makes the call's context end as soon as the request's does. Call it before anything uses that context.
-func (c *Call) EndWithRequest() { c.deadline.patience = 0 }
 
 // End releases the call's timer and its body.
 func (c *Call) End() {
