@@ -1,8 +1,10 @@
 package api_test
 
 import (
+	"crypto/tls"
 	"errors"
 	"io"
+	"net/http"
 	"os"
 	"strings"
 	"testing"
@@ -57,4 +59,21 @@ func TestTLS_StalledHandshakeTimesOut(t *testing.T) {
 			t.Errorf("its place was not given back: %+v", a)
 		}
 	})
+}
+
+// Load balancers usually speak HTTP/1.1 to nodes.
+func TestTLS_SendsHSTSWithEitherProtocol(t *testing.T) {
+	n := NewNode(t, func(c *api.Config) {
+		OverTLS("h2")(c)
+		c.TLSOptional = true
+	})
+	for _, c := range []struct{ scheme, alpn string }{{"https", "h2"}, {"https", "http/1.1"}, {"http", ""}} {
+		transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true, NextProtos: []string{c.alpn}}, ForceAttemptHTTP2: c.alpn == "h2"}
+		response := Must((&http.Client{Transport: transport}).Get(c.scheme + "://" + n.Addr + "/livez"))
+		response.Body.Close()
+		transport.CloseIdleConnections()
+		if got := response.Header.Get("Strict-Transport-Security"); (got != "") != (c.scheme == "https") {
+			t.Errorf("%s with %s: Strict-Transport-Security is %q", c.scheme, response.Proto, got)
+		}
+	}
 }

@@ -111,9 +111,16 @@ func (h *tlsListener) handshake(raw *countedConn) {
 	}
 	var out net.Conn = secure
 	if secure.ConnectionState().NegotiatedProtocol != "h2" {
-		out = &Conn{stream: secure, counted: raw, reject: h.reject}
+		out = secureConn{&Conn{stream: secure, counted: raw, reject: h.reject}}
 	}
 	h.pass(out, raw)
+}
+
+// secureConn is a Conn inside TLS. net/http sets Request.TLS only if a connection has the method ConnectionState.
+type secureConn struct{ *Conn }
+
+func (c secureConn) ConnectionState() tls.ConnectionState {
+	return c.stream.(*tls.Conn).ConnectionState()
 }
 
 // pass hands a connection to net/http.
