@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"io"
 	"net/http"
+	"regexp"
 	"syscall"
 	"testing"
 	"time"
@@ -143,5 +144,26 @@ func TestKeysRevoke_NoNodeAcceptsRevokedKey(t *testing.T) {
 	cut.awaitReady()
 	if got := cut.ask("GET", "/api/stats/", "Bearer "+c.Service, ""); got.Status != http.StatusUnauthorized {
 		t.Errorf("%s accepts a revoked key after a restart: %v", cut.ID, got)
+	}
+}
+
+func TestCommands_LeaveAFrozenNodeBehind(t *testing.T) {
+	t.Parallel()
+	c := startProcesses(t, 3)
+	leader := c.leader()
+	frozen, file := c.others(leader)[0], t.TempDir()+"/backup"
+	c.login(`{"user_id":"ada"}`)
+	frozen.signal(syscall.SIGSTOP)
+	for _, command := range []string{"snapshot save " + file, "snapshot restore --yes " + file, "sessions revoke-all --yes"} {
+		c.says(exitDone, command+" --addr "+frozen.HTTPAddr+","+leader.HTTPAddr)
+	}
+	token := leader.ask("POST", "/api/sessions/create/", "Bearer "+c.Service, `{"user_id":"ada"}`).Member(t, "token").(string)
+
+	frozen.signal(syscall.SIGCONT)
+	testkit.Eventually(t, "the node has handled its copy of revoke-all", func() bool {
+		return regexp.MustCompile(`revoke-all.*\} 1\n`).MatchString(frozen.ask("GET", "/metrics", "", "").Body)
+	})
+	if got := leader.ask("GET", "/api/sessions/current/?consistency=strong", "Session "+token, ""); got.Status != http.StatusOK {
+		t.Errorf("a login after revoke-all: %v", got)
 	}
 }

@@ -15,7 +15,11 @@ import (
 // with the given handler listens at the second.
 func verbAgainst(t *testing.T, handler http.HandlerFunc, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
-	node := httptest.NewServer(handler)
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/livez" || args[0] != "snapshot" { // a transfer probes the node first
+			handler(w, r)
+		}
+	}))
 	t.Cleanup(node.Close)
 	code, stdout, stderr = holdfast(t, []string{"HOLDFAST_KEY=hfo_secret", "HOLDFAST_ADDR=" + testkit.DeadAddr(t) + "," + node.URL}, args...)
 	if strings.Contains(stdout+stderr, "hfo_secret") {

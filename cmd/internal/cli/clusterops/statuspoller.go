@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
@@ -92,12 +91,11 @@ func (w *statusPoller) order() []string {
 }
 
 // recordResponse is called when a node has returned its status. It stores the status and the addresses of the other members, so
-// that poll can ask them if this node stops responding. The stored addresses get the scheme of this node's address, http or
-// https.
+// that poll can ask them if this node stops responding. The stored addresses use TLS if any given address does.
 func (w *statusPoller) recordResponse(addr string, status *clusterstatus.Status) {
 	w.from, w.status, w.seen, w.silence = addr, status, true, ""
 	scheme := "http://"
-	if strings.HasPrefix(addr, "https://") {
+	if slices.ContainsFunc(w.given, remote.UsesTLS) {
 		scheme = "https://"
 	}
 	var learned []string

@@ -73,7 +73,9 @@ func (r *Remote) NeedsAPIKey(role auth.Role) error {
 func (r *Remote) authorize(request *http.Request) error {
 	path, signs := strings.CutPrefix(r.Key, signWith)
 	if !signs {
-		request.Header.Set("Authorization", "Bearer "+r.Key)
+		if r.Key != "" {
+			request.Header.Set("Authorization", "Bearer "+r.Key)
+		}
 		return nil
 	}
 	var body []byte

@@ -63,11 +63,17 @@ func (c *transferConn) Close() error {
 }
 
 // Transfer calls a function with the address of one node after the other until one transfer succeeds. If a node responds with a
-// 4xx status, Transfer returns this error and tries no other node.
+// 4xx status, Transfer returns this error and tries no other node. It skips silent nodes, because a transfer would wait forever.
 func (r *Remote) Transfer(ctx context.Context, transfer func(addr string) error) error {
 	var faults []error
-	for _, addr := range r.Addrs {
-		err := transfer(addr)
+	for i, addr := range r.Addrs {
+		err := probe(ctx, addr)
+		if err == nil {
+			err = transfer(addr)
+		}
+		if err == nil {
+			r.prefer(i)
+		}
 		rejected, responded := errors.AsType[*Rejection](err)
 		if err == nil || responded && rejected.Status/100 != 5 || ctx.Err() != nil {
 			return err
@@ -75,6 +81,15 @@ func (r *Remote) Transfer(ctx context.Context, transfer func(addr string) error)
 		faults = append(faults, err)
 	}
 	return output.OneLine(faults)
+}
+
+// probe returns an error if a node is silent. Any response will do, because a load balancer may block /livez.
+func probe(ctx context.Context, addr string) error {
+	err := new(Remote).sendOne(ctx, addr, http.MethodGet, "/livez", nil, nil)
+	if _, responded := errors.AsType[*Rejection](err); responded {
+		return nil
+	}
+	return err
 }
 
 // Download requests a file, and returns the response and the address of the node that has sent it. The caller must close the

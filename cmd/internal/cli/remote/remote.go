@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -39,6 +40,7 @@ type Remote struct {
 
 	clusterKeyFile string
 	flags          *settings.Flags
+	idempotencyKey string // see ForOneWrite
 }
 
 func (r *Remote) Flags(f *settings.Flags) {
@@ -97,6 +99,12 @@ func BaseURL(addr string) (string, error) {
 	return (&url.URL{Scheme: u.Scheme, Host: u.Host}).String(), nil
 }
 
+// UsesTLS reports whether requests to an address use HTTPS. If so, they must also use it for the members that this node names.
+func UsesTLS(addr string) bool {
+	base, _ := BaseURL(addr)
+	return strings.HasPrefix(base, "https://")
+}
+
 // Rejection is the error for a response with an error status. Its texts come from the problem document (RFC 9457) in the
 // response.
 type Rejection struct {
@@ -139,9 +147,9 @@ func IsNotFound(err error) bool {
 }
 
 // Ask sends a request to one node after the other until one responds, and decodes the response into out. It skips nodes that
-// cannot be reached or that respond with 503. Such a node may have executed the request all the same, and the next node then
-// executes it again. So Ask is only for requests that are safe to repeat. The response describes the last execution, which
-// may have changed nothing.
+// cannot be reached or that respond with 503. Such a node may execute the request all the same, even much later, so all
+// attempts of a write have the same Idempotency-Key. If a route ignores that header, its requests must be safe to repeat, and
+// the response describes the last execution, which may have changed nothing.
 func (r *Remote) Ask(ctx context.Context, method, path string, out any) error {
 	return r.Send(ctx, method, path, nil, out)
 }
@@ -155,12 +163,13 @@ func (r *Remote) Send(ctx context.Context, method, path string, in, out any) err
 			return err
 		}
 	}
+	once := r.ForOneWrite()
 	var faults []error
 	for i, addr := range r.Addrs {
-		err := r.SendOne(ctx, addr, method, path, body, out)
+		err := once.SendOne(ctx, addr, method, path, body, out)
 		rejected, responded := errors.AsType[*Rejection](err)
 		if err == nil {
-			r.Addrs = slices.Concat(r.Addrs[i:], r.Addrs[:i]) // the next call begins with the node that responded
+			r.prefer(i)
 		}
 		if err == nil || (responded && rejected.Status != http.StatusServiceUnavailable) || ctx.Err() != nil {
 			return err
@@ -168,6 +177,16 @@ func (r *Remote) Send(ctx context.Context, method, path string, in, out any) err
 		faults = append(faults, err)
 	}
 	return output.OneLine(faults)
+}
+
+// prefer makes the next call begin with the i-th node.
+func (r *Remote) prefer(i int) { r.Addrs = slices.Concat(r.Addrs[i:], r.Addrs[:i]) }
+
+// ForOneWrite returns a copy of r whose calls of SendOne share a new Idempotency-Key.
+func (r *Remote) ForOneWrite() *Remote {
+	once := *r
+	once.idempotencyKey = rand.Text()
+	return &once
 }
 
 // SendOne sends a request to one node, and decodes the response into out, which may be nil.
@@ -196,6 +215,9 @@ func (r *Remote) sendOne(ctx context.Context, addr, method, path string, body []
 	}
 	if body != nil {
 		request.Header.Set("Content-Type", "application/json")
+	}
+	if r.idempotencyKey != "" && method != http.MethodGet {
+		request.Header.Set("Idempotency-Key", r.idempotencyKey)
 	}
 	response, err := Do(AskClient, addr, request)
 	if err != nil {

@@ -57,3 +57,20 @@ func TestClusterKey_CannotSignUpload(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// A frozen node may execute its copy of a write long after the next node has.
+func TestSend_AttemptsShareAnIdempotencyKey(t *testing.T) {
+	keys := make(chan string, 4)
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		keys <- r.Header.Get("Idempotency-Key")
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}))
+	defer node.Close()
+	r := &Remote{Addrs: []string{node.URL, node.URL}, Key: "hfo_key"}
+	for range 2 {
+		_ = r.Ask(t.Context(), http.MethodPost, "/cluster/sessions/revoke-all/", nil)
+	}
+	if first, retry, next := <-keys, <-keys, <-keys; first == "" || retry != first || next == first {
+		t.Errorf("a write had the key %q, its retry %q, and the next write %q", first, retry, next)
+	}
+}

@@ -112,10 +112,10 @@ func groupByFault(ids []session.ID, faults []error) (groups []error) {
 func revokeOne(ctx context.Context, r *remote.Remote, id session.ID, first *atomic.Int64) error {
 	unknown := false
 	var faults []error
-	begin := int(first.Load())
+	begin, once := int(first.Load()), r.ForOneWrite()
 	for i := range r.Addrs {
 		at := (begin + i) % len(r.Addrs)
-		err := r.SendOne(ctx, r.Addrs[at], http.MethodDelete, pathOf(id), nil, nil)
+		err := once.SendOne(ctx, r.Addrs[at], http.MethodDelete, pathOf(id), nil, nil)
 		rejected, responded := errors.AsType[*remote.Rejection](err)
 		if err == nil || (responded && rejected.Status != http.StatusServiceUnavailable) {
 			first.Store(int64(at))
