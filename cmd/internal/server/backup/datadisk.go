@@ -4,17 +4,21 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/storage/room"
 )
 
+// negligible is the divisor for a share of disk space that is not worth deleting an archive for.
+const negligible = 16
+
 // dataDisk describes the space on a disk that has both the data directory and the archives. It's measured before each new
 // archive. Logins stop if archives fill that disk, so these rules apply:
 //
 //   - An unfinished archive counts as a temporary file, so logins go on while it exists next to the older ones.
-//   - Once logins have little room to grow, the archives stop taking more: a new one replaces the oldest.
+//   - Once logins have little room to grow, the archives stop taking more: a new one replaces older ones.
 //   - An archive is rejected only if it can't be written, or endangers logins even after replacing all the others.
 //
 // An archive is deleted only after a newer one has been verified.
@@ -48,15 +52,37 @@ func (d *dataDisk) admit(size int64, older []keptArchive) error {
 }
 
 // displaced returns the archives that a new one replaces in addition to the surplus. "older" has the newest archive first.
-func (d *dataDisk) displaced(size int64, older, surplus []keptArchive) (early []keptArchive) {
+func (d *dataDisk) displaced(size int64, older, surplus []keptArchive, every time.Duration) (early []keptArchive) {
+	if size+bytesOf(older) <= d.spare/negligible {
+		return nil // deleting all of them wouldn't help logins
+	}
 	wanted := max(d.mark/4, size+d.table/4) // for the next archive, and for the table to grow
-	growth := size - bytesOf(surplus)
-	for _, a := range slices.Backward(older) {
-		if growth > max(0, d.spare-wanted) && !slices.Contains(surplus, a) {
-			early, growth = append(early, a), growth-a.bytes
+	// Without the last term, one more byte would cost a second archive each time.
+	lacking := size - bytesOf(surplus) - max(0, d.spare-wanted, min(size, d.spare)/negligible)
+	candidates := slices.DeleteFunc(byWorth(older, every), func(a keptArchive) bool { return slices.Contains(surplus, a) })
+	allowed := bytesOf(candidates) - lacking
+	for _, a := range candidates {
+		if a.bytes <= allowed {
+			allowed -= a.bytes
+		} else {
+			early = append(early, a)
 		}
 	}
 	return early
+}
+
+// byWorth moves the archives that followed another within half an interval to the end, so that saves during an incident
+// replace each other, and not the archives from before it.
+func byWorth(newestFirst []keptArchive, every time.Duration) []keptArchive {
+	var planned, onDemand []keptArchive
+	for i, a := range newestFirst {
+		if i+1 < len(newestFirst) && a.at.Sub(newestFirst[i+1].at).Abs() < every/2 {
+			onDemand = append(onDemand, a)
+		} else {
+			planned = append(planned, a)
+		}
+	}
+	return append(planned, onDemand...)
 }
 
 func bytesOf(archives []keptArchive) (sum int64) {

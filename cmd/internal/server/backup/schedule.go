@@ -364,7 +364,7 @@ func (s *Schedule) retain(ctx context.Context, disk *dataDisk, added string) err
 	kept, err := s.archives(ctx)
 	old := s.surplus(kept)
 	if i := slices.IndexFunc(kept, func(a keptArchive) bool { return a.name == added }); i >= 0 && disk != nil {
-		early := disk.displaced(kept[i].bytes, slices.Concat(kept[:i], kept[i+1:]), old)
+		early := disk.displaced(kept[i].bytes, slices.Concat(kept[:i], kept[i+1:]), old, s.cfg.Every)
 		s.crowded.Store(len(early) > 0)
 		if len(early) > 0 {
 			s.cfg.Logger.Warn("deleting the oldest backups early, to leave disk space for logins", "backups", len(early), "remedy", dataDiskRemedy)

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -237,14 +238,13 @@ func TestSchedule_LeavesRoomForLoginsOnTheDataDisk(t *testing.T) {
 	size := int64(empty.Len())
 	for name, c := range map[string]struct {
 		older             []int64 // the sizes of earlier archives
-		spare, table      int64   // spare is the free space above the mark
+		spare             int64   // the free space above the mark
 		separate          bool
 		kept              int // after six attempts with a Keep of 4
 		rejected, crowded bool
 	}{
 		"plenty of room":             {spare: quarter + 4*size, kept: 4},
-		"room for two":               {spare: quarter + 2*size, kept: 2, crowded: true},
-		"a large table":              {spare: 2*quarter + 3*size, table: 8 * quarter, kept: 2, crowded: true},
+		"tiny next to the room":      {spare: 14 << 20, kept: 4},
 		"tight but stable":           {older: []int64{size, size, size, size}, kept: 4},
 		"tight, with fewer archives": {older: []int64{size, size, size}, kept: 3, crowded: true},
 		"tight, and archives grow":   {older: []int64{size / 2, size / 2, size / 2, size / 2, size}, kept: 3, crowded: true},
@@ -267,7 +267,7 @@ func TestSchedule_LeavesRoomForLoginsOnTheDataDisk(t *testing.T) {
 
 			s, _ := newTestSchedule(dir, time.Hour, 4)
 			s.cfg.Room = &room.Room{
-				Mark: mark, Disk: func() (int64, int64) { return free(), 1 << 40 }, Table: func() (int64, int64) { return c.table, 0 },
+				Mark: mark, Disk: func() (int64, int64) { return free(), 1 << 40 }, Table: func() (int64, int64) { return 0, 0 },
 			}
 			s.freeBytes = func(string) (int64, error) { return free(), nil }
 			if c.separate {
@@ -293,6 +293,41 @@ func TestSchedule_LeavesRoomForLoginsOnTheDataDisk(t *testing.T) {
 				t.Errorf("%s: the files are %v, and the findings %v", name, files, s.Findings())
 			}
 		})
+	}
+}
+
+func TestDataDisk_DisplacesOnlyWhatIsNeeded(t *testing.T) {
+	const day = 24 * time.Hour
+	for name, c := range map[string]struct {
+		older              []int64 // the sizes of daily archives, the newest first
+		onDemand           bool    // the newest followed the next within an hour
+		size, spare, table int64
+		deleted            string // positions in older
+	}{
+		"just enough room":          {older: []int64{100, 100}, size: 100, spare: 1100},
+		"one byte too little":       {older: []int64{100, 100}, size: 100, spare: 1099, deleted: "1"},
+		"a large table":             {older: []int64{100, 100}, size: 100, spare: 2199, table: 8000, deleted: "1"},
+		"tiny archives":             {older: []int64{1, 1, 1}, size: 2, spare: 500},
+		"one more byte":             {older: []int64{100, 100, 100}, size: 101, spare: 500, deleted: "2"},
+		"one more byte, no room":    {older: []int64{100, 100, 100}, size: 101, deleted: "12"},
+		"twice the size":            {older: []int64{100, 100, 100}, size: 200, spare: 500, deleted: "12"},
+		"small ones would not help": {older: []int64{100, 1, 1}, size: 100, spare: 500, deleted: "0"},
+		"a second save on demand":   {older: []int64{100, 100, 100}, onDemand: true, size: 100, spare: 500, deleted: "0"},
+	} {
+		var older []keptArchive
+		for i, bytes := range c.older {
+			older = append(older, keptArchive{name: fmt.Sprint(i), bytes: bytes, at: time.Now().Add(-time.Duration(i) * day)})
+		}
+		if c.onDemand {
+			older[0].at = older[1].at.Add(time.Hour)
+		}
+		disk, deleted := dataDisk{mark: 4000, spare: c.spare, table: c.table}, ""
+		for _, a := range disk.displaced(c.size, older, nil, day) {
+			deleted += a.name
+		}
+		if deleted != c.deleted {
+			t.Errorf("%s: deleted %q, want %q", name, deleted, c.deleted)
+		}
 	}
 }
 
