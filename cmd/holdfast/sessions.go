@@ -46,6 +46,9 @@ func (p *program) sessionsListVerb() *cobra.Command {
 			f.LimitVar(&label, "label", "list the sessions whose label contains this text")
 			f.IntVar(&limit, "limit", 50, "maximum number of sessions; 0 for no limit")
 			f.BoolVar(&all, "all", false, "list all sessions, regardless of --limit")
+			f.AllowEmptyLimits(func(args []string) bool {
+				return len(args) > 0 || sessionops.CleanName(user+person.Email+person.Name) != ""
+			})
 		},
 		check: func() error { return errors.Join(r.Check(), settings.Check(limit >= 0, "limit must not be negative")) },
 		run: func(ctx context.Context, args []string) error {

@@ -76,9 +76,13 @@ func (f *Flags) checkEmpty(r *Reading, name string) {
 	if flag := f.set.Lookup(name); flag.Changed && !isEmpty(flag) {
 		delete(r.empty, name)
 	}
-	if place, remedy := r.empty[name], f.needValue[name]; place != "" && remedy != "" {
+	if place, remedy := r.empty[name], f.needValue[name]; place != "" && remedy != "" && !r.mayBeEmpty(name) {
 		r.fault(name, "%s: must not be empty: %s", place, remedy)
 	}
+}
+
+func (r *Reading) mayBeEmpty(name string) bool {
+	return r.flags.selectsPerson != nil && r.flags.selectsPerson(r.Args) && !r.flags.flagOnly[name]
 }
 
 // isEmpty reports whether a setting is a blank text, or a list without an entry.
@@ -91,7 +95,7 @@ func isEmpty(flag *pflag.Flag) bool {
 
 // WarnIfEmpty adds a warning if a setting was given without a value, as happens when a script or a template lacks a variable.
 func (r *Reading) WarnIfEmpty(setting, consequence string) {
-	if place := r.empty[setting]; place != "" && r.flags.needValue[setting] == "" {
+	if place := r.empty[setting]; place != "" && (r.flags.needValue[setting] == "" || r.mayBeEmpty(setting)) {
 		r.Warnings = append(r.Warnings, Note{setting, place + " is empty, so " + consequence, "give it a value, or remove it"})
 	}
 }

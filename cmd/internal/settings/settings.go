@@ -38,6 +38,8 @@ type Flags struct {
 	needValue map[string]string
 	// flagOnly contains the settings that have no environment variable.
 	flagOnly map[string]bool
+
+	selectsPerson func(args []string) bool // see AllowEmptyLimits
 }
 
 // Of returns a Flags that declares its settings in the given pflag.FlagSet.
@@ -80,6 +82,12 @@ func (f *Flags) StringVar(p *string, name, def, usage string) {
 	declare(f, value[string]{p, "string", read, identity}, name, "", def, usage)
 }
 
+// IDVar declares a text setting that can't contain a #, so a comment after it is unambiguous, and is removed.
+func (f *Flags) IDVar(p *string, name, usage string) {
+	read := func(text string) (string, error) { return clean(comment.ReplaceAllString(text, "")), nil }
+	declare(f, value[string]{p, "string", read, identity}, name, "", "", usage)
+}
+
 // ExactVar declares a text setting that is used exactly as given, such as a user id. Only a variable loses the quotes around it.
 func (f *Flags) ExactVar(p *string, name, def, usage string) {
 	read := func(text string) (string, error) { return text, nil }
@@ -98,6 +106,12 @@ func (f *Flags) MarkLimits(names ...string) {
 	for _, name := range names {
 		f.RejectEmpty(name, "omit the flag if you want no limit")
 	}
+}
+
+// AllowEmptyLimits accepts empty limits if the command already selects one person, so that they can't add other people.
+// Use it only for commands that change nothing.
+func (f *Flags) AllowEmptyLimits(selectsPerson func(args []string) bool) {
+	f.selectsPerson = selectsPerson
 }
 
 // TargetVar declares a text that selects whom a command affects. It must not be empty, and has no variable: one that was set for

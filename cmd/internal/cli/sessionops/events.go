@@ -44,6 +44,7 @@ func (e *Events) Flags(f *settings.Flags) {
 	f.StringVar(&e.key, "by-key", "", "only events that the API key with this name caused")
 	f.StringVar(&e.since, "since", "", "begin after the event with this ID; 0-0 begins with the oldest stored event")
 	f.MarkLimits("session-id", "type", "by-key")
+	f.AllowEmptyLimits(func([]string) bool { return CleanName(e.user) != "" || e.session != "" })
 }
 
 func (e *Events) Check() error {

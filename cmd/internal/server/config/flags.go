@@ -29,7 +29,7 @@ func (c *Config) Flags(f *settings.Flags) {
 }
 
 func (c *Config) nodeFlags(f *settings.Flags) {
-	f.StringVar(&c.NodeID, "node-id", "", "unique name of this node; must not change while its data directory exists")
+	f.IDVar(&c.NodeID, "node-id", "unique name of this node; must not change while its data directory exists")
 	f.PathVar(&c.DataDir, "data-dir", "", "directory for all data of this node; created with mode 0700")
 	f.StringVar(&c.ClusterAddr, "cluster-addr", "", "HOST:PORT to listen on for Raft and other traffic between nodes")
 	f.StringVar(&c.AdvertiseAddr, "advertise-addr", "", "HOST:PORT at which other nodes reach this node's cluster-addr, if it differs")

@@ -232,3 +232,11 @@ func TestReview_WarnsOfEmptyProtections(t *testing.T) {
 		}
 	}
 }
+
+func TestNodeID_MayHaveAComment(t *testing.T) {
+	for _, text := range []string{"n1 # the first", `"n1"	#first`} {
+		if c, _ := Parse(nil, []string{"HOLDFAST_NODE_ID=" + text, "HOLDFAST_ZONE=rack #1"}); c.NodeID != "n1" || c.Zone != "rack #1" {
+			t.Errorf("%s: node %q in zone %q", text, c.NodeID, c.Zone)
+		}
+	}
+}
