@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -151,11 +152,12 @@ func (n *Node) watchLeadership(notices <-chan bool) {
 // watchLeader calls announceLeader when the leader or this node's Raft state changes.
 func (n *Node) watchLeader(r *raft.Raft) {
 	changes := make(chan raft.Observation, 1)
+	var countedTerm atomic.Uint64 // a follower that stalls loses its leader, and finds it again in the same term
 	observer := raft.NewObserver(changes, false, func(o *raft.Observation) bool {
 		switch seen := o.Data.(type) {
 		case raft.LeaderObservation:
 			n.noteLeader(r, string(seen.LeaderID))
-			if seen.LeaderID != "" {
+			if term := r.CurrentTerm(); seen.LeaderID != "" && countedTerm.Swap(term) != term {
 				n.metrics.leaders.Inc()
 			}
 			return true

@@ -41,6 +41,22 @@ func valueOf(m *dto.Metric) float64 {
 	return m.GetGauge().GetValue() + m.GetCounter().GetValue()
 }
 
+func TestMetrics_SameLeaderIsNoChange(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		const changes = "holdfast_cluster_leader_changes_total"
+		other := s.others(s.leader().id)[0]
+		s.mustSet(other, "k", "v")
+		before := series(s.t, other.node)[changes]
+		s.isolate(other.id)
+		s.eventually(10*time.Second, "it has lost the leader", func() bool { return series(s.t, other.node)["holdfast_cluster_leader_known"] == 0 })
+		s.net.HealAll()
+		s.mustSet(other, "k", "w")
+		if after := series(s.t, other.node)[changes]; after != before {
+			s.t.Errorf("%v leader changes, want %v", after, before)
+		}
+	})
+}
+
 func TestMetrics_ShowMembersAndWritePause(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()
