@@ -1,5 +1,6 @@
 """Tests that events of sessions are sent as signals, including those from before the command was started."""
 
+import io
 import os
 import signal
 import subprocess
@@ -92,6 +93,17 @@ class SignalTests(SimpleTestCase):
             with mock.patch("signal.signal"), self.assertRaises(SystemExit):
                 call_command("session_events", name="interrupted")
         self.assertEqual(seen, [session.id] * 2)
+
+    def test_a_position_from_another_cluster_starts_with_the_oldest_event(self) -> None:
+        SessionService.create_session()
+        get_holdfast().items("django.events").put("restored", b"999999999-0", 600)
+        (oldest,) = SessionService.get_session_events(type="created", limit=1)
+        self.connect(signals.session_created, lambda event, **_: sys.exit(event.id))
+        warning = io.StringIO()
+        with mock.patch("signal.signal"), self.assertRaises(SystemExit) as stopped:
+            call_command("session_events", name="restored", stderr=warning)
+        self.assertEqual(stopped.exception.code, oldest.id)
+        self.assertIn("another cluster", warning.getvalue())
 
     def test_a_receiver_waits_for_its_database(self):
         database, seen, calls = connections["default"], [], []

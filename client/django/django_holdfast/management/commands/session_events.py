@@ -12,6 +12,13 @@ from ...signals import send
 REMEMBERED = 30 * 86400  # seconds for which the position in the event stream is stored; nodes store events for 30 days
 
 
+def is_ahead(place: str) -> bool:
+    """Reports whether a position is beyond the end of the log. The read is strong, because a follower may be behind."""
+    query = {"after": place, "limit": 1}
+    response = get_holdfast().read("/api/events/", {"Holdfast-Consistency": "strong"}, query=query)
+    return int(place.partition("-")[0]) > int(response.headers["Holdfast-Index"].partition(".")[2])
+
+
 class Command(BaseCommand):
     help = """Sends the events of sessions as Django signals: see django_holdfast.signals. Run one process beside your
     workers, and restart it when it ends: it continues after the last event."""
@@ -24,6 +31,9 @@ class Command(BaseCommand):
         places = get_holdfast().items(setting("NAMESPACE") + ".events")
         kept = places.get(name)
         place = saved = kept.value.decode() if kept else None
+        if place and is_ahead(place):
+            self.stderr.write(f"The position {place} is from another cluster's backup. Starting with the oldest event.")
+            place = "0-0"  # a restore adds no events, so none is sent twice
         saved_at = 0
         try:
             for reached, event in get_holdfast().events(after=place):
