@@ -194,7 +194,7 @@ func TestForwardAuth_EnvoyForwardsWhatTheCheckNeeds(t *testing.T) {
 	must.Do(t, yaml.Unmarshal([]byte(sample), new(any)))
 	for _, want := range []string{
 		"- exact: cookie\n", "- exact: origin\n", "- prefix: sec-\n", "- exact: accept\n", "key: x-forwarded-for,",
-		"retry_policy: *retry", "max_interval: 6s", "max_retries: 1024", "close_connections_on_host_health_failure: true",
+		"retry_policy: *retry", "max_interval: 6s", "max_retries: 1024",
 	} {
 		if !strings.Contains(sample, want) {
 			t.Errorf("the sample lacks %q", want)

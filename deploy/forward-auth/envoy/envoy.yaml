@@ -112,7 +112,6 @@ static_resources:
     - name: holdfast
       connect_timeout: 0.3s
       circuit_breakers: {thresholds: [{max_retries: 1024}]} # by default, only three of a dead node's checks are retried at once
-      close_connections_on_host_health_failure: true # retries the checks that a frozen node holds
       health_checks:
         - {http_health_check: {path: /readyz}, interval: 0.25s, no_traffic_interval: 1s, timeout: 2s, unhealthy_threshold: 1, healthy_threshold: 1}
       typed_extension_protocol_options:
