@@ -1,6 +1,6 @@
 # The JavaScript clients, the web console, the site, and the examples.
 .PHONY: install-js build-js pack-js test-js test-js-runtimes console test-console site test-site install-shop next-shop
-.PHONY: next-django e2e e2e-django
+.PHONY: next-django e2e e2e-django test-routers
 
 # npm ci reinstalls every package, so run it only if the lock file has changed since the last installation.
 # --include=dev installs the compiler even if NODE_ENV is production.
@@ -39,6 +39,12 @@ test-js-runtimes:
 		run "$$@" node_modules/vitest/vitest.mjs run $(RUNTIME_TESTS) || exit; \
 	done
 
+test-routers: export PATH := $(HOME)/.cache/holdfast/frameworks/bin:$(PATH)
+test-routers: build build-js ## Test one part: test the Next.js provider with real routers in Chromium, Firefox, and WebKit; ARGS=--short runs CI's cells
+	@scripts/ci-packages frameworks && scripts/ci-packages browsers
+	@for version in 15 16; do (cd client/js/next/routers/$$version && $(NPM_CI)) || exit; done
+	HOLDFAST_BIN=$(ROOT)/bin/holdfast node client/js/next/routers/run.ts $(ARGS)
+
 console: ## Build and publish: build the pages of the web console into api/console/dist
 	@cd api/console/web && $(NPM_CI)
 	cd api/console/web && $(WITH_NODE) npm run build
@@ -71,8 +77,8 @@ e2e: next-shop ## Test one part: test the example shop in Chromium while nodes a
 	@scripts/ci-packages chromium-headless-shell haproxy
 	cd examples/next-shop && $(WITH_NODE) npm test
 
-e2e-django: next-django bin/stripe-mock ## Test one part: test the example of Next.js with Django in Chromium, and the migration to it
-	@scripts/ci-packages chromium-headless-shell
+e2e-django: next-django bin/stripe-mock ## Test one part: test the example of Next.js with Django in browsers, and the migration to it
+	@scripts/ci-packages browsers
 	cd examples/next-django && $(WITH_NODE) npm test
 bin/stripe-mock:
 	GOBIN=$(ROOT)/bin $(GO) install github.com/stripe/stripe-mock@v0.203.0

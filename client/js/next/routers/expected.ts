@@ -1,0 +1,47 @@
+// Which cells may fail, and which CI runs.
+
+interface Limit {
+  cells: RegExp;
+  faults: string[];
+  reason: string;
+}
+
+/** Each of these is a limit in docs/javascript.md. */
+export const limits: Limit[] = [
+  {
+    cells: / app: (login|update|webhook), (502|new build)$/,
+    faults: ["typed text lost", "stale"],
+    reason: "If a refresh fails or meets another build, Next.js loads the document, which may be the error page.",
+  },
+  {
+    cells: /renders write\+/,
+    faults: ["too many renders"],
+    reason: "Each render changes the session, which causes the next render.",
+  },
+  {
+    cells: /job, idles out$/,
+    faults: ["never idles out"],
+    reason: "A visible tab renders each change, and a render counts as activity.",
+  },
+  {
+    cells: / pages: (login|update|webhook), (502|new build\+nothing typed)$/,
+    faults: ["stale"],
+    reason: "The Pages Router keeps the old props if it can't get new ones for the same URL.",
+  },
+  {
+    cells: / pages: (login|update|webhook), fragment$/,
+    faults: ["typed text lost"],
+    reason: "With a fragment, the Pages Router only scrolls, so the provider reloads.",
+  },
+];
+
+/** Add a cell only after it has passed with `--rounds=10` on a busy machine. */
+export const inCI: RegExp[] = [
+  / 1[56] app: update, redirect$/,
+  / 16 app: guarded logout, redirect$/,
+  /^webkit 16 app: revocation, download$/,
+  /^chromium 15 app: logout, push\+refresh$/,
+  /^chromium 15 pages: logout, push$/,
+  /^chromium 16 pages: logout by form, redirect$/,
+  /^chromium 16-cache app: logout, back$/,
+];

@@ -1,0 +1,3 @@
+import { sessions } from "../../../session";
+
+export const { GET, PATCH, DELETE } = sessions.handlers;

@@ -1,0 +1,3 @@
+import { createHoldfast } from "@holdfast/next";
+
+export const sessions = createHoldfast({ browserWritable: ["plan"], insecureCookies: true, signInPath: "/app/login" });
