@@ -68,6 +68,12 @@ export function attach(store: Store, page: Page & { [sessionId]?: () => string |
   on(["focus", "visibilitychange", "online"], ({ type }) => {
     if (!page.document.hidden && (type === "online" || since(store.asked) >= focus)) store.load();
   });
+  // A navigation ends Safari's stream even if the page stays, as for a download, and Safari still reports it as open.
+  // The next beat opens a new one. iOS lacks `beforeunload`.
+  on(["beforeunload"], stream.close);
+  (page as { navigation?: EventTarget }).navigation?.addEventListener("navigate", (event) => {
+    if (!(event as Event & { destination: { sameDocument: boolean } }).destination.sameDocument) stream.close();
+  }, detached);
   on(["pagehide"], leave);
   on(["pageshow"], () => {
     if (store.tabs) return;

@@ -22,6 +22,7 @@ export class Browser {
     const channels = this.#channels;
     const parts = {
       document: { hidden: false },
+      navigation: new EventTarget(),
       navigator: { locks: this.#locks },
       BroadcastChannel: class extends Channel {
         constructor() { super(channels); }
@@ -40,7 +41,7 @@ export class Browser {
 /** A tab that shows the application. */
 export class Tab {
   readonly store: Store;
-  readonly page: EventTarget & { document: { hidden: boolean } };
+  readonly page: EventTarget & { document: { hidden: boolean }; navigation: EventTarget };
   /** All states that the tab has shown, in order. */
   readonly shown: Store["state"][] = [];
   readonly close: () => void;

@@ -12,10 +12,10 @@ async function bundle(names: string): Promise<{ text: string; zipped: number }> 
   return { text: file!.text, zipped: gzipSync(file!.contents, { level: 9 }).length };
 }
 
-test("the provider and the hook are under 3.1 KiB", async () => {
+test("the provider and the hook are under 3.2 KiB", async () => {
   const { zipped } = await bundle("SessionProvider, useSession");
   console.log(`SessionProvider and useSession: ${zipped} bytes`);
-  expect(zipped).toBeLessThan(3150);
+  expect(zipped).toBeLessThan(3250);
 });
 
 test("who does not use the other hooks does not send them", async () => {
@@ -23,5 +23,5 @@ test("who does not use the other hooks does not send them", async () => {
   for (const part of ["subscription_plan", "devices"]) expect(text).not.toContain(part);
   const all = await bundle(Object.keys(react).join());
   for (const part of ["subscription_plan", "devices"]) expect(all.text).toContain(part);
-  expect(all.zipped).toBeLessThan(4350);
+  expect(all.zipped).toBeLessThan(4450);
 });

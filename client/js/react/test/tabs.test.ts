@@ -291,6 +291,15 @@ test("a stream that was cut is reopened, and what happened meanwhile is read", a
   expect(tab.plan).toBe("professional");
 });
 
+test.for([true, false])("without beforeunload, only another document replaces the stream: %s", async (sameDocument) => {
+  const tab = browser.open(application.login());
+  await pass(5);
+  const [first] = application.streams;
+  tab.page.navigation.dispatchEvent(Object.assign(new Event("navigate"), { destination: { sameDocument } }));
+  await pass(2);
+  expect([...application.streams].map((stream) => stream === first)).toEqual([sameDocument]);
+});
+
 test("a stream that was refused is asked for again, but not often", async () => {
   application.login();
   application.trouble = 503;
