@@ -9,10 +9,11 @@ export async function proxy(request: NextRequest) {
   const jar = await cookies();
   if (jar.get("moved")) return NextResponse.next();
   jar.set("moved", "1", { maxAge: 30 * 86_400 }); // your next-auth maxAge
+  const headers = { "Cache-Control": "private, no-store" }; // never cache the cookies
   const token = (await auth()) ? null : await getToken({ req: request });
-  if (!token) return NextResponse.next();
+  if (!token) return NextResponse.next({ headers });
   await signIn({ ...asBefore(token), auth: { method: "next-auth" } });
-  return NextResponse.redirect(request.url); // reload with the new cookie
+  return NextResponse.redirect(request.url, { headers }); // reload with the new cookie
 }
 
 export const config = {

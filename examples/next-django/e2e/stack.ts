@@ -24,12 +24,18 @@ afterAll(async () => {
   for (const each of [dir, place.web]) rmSync(each, { recursive: true, force: true });
 });
 
-/** Opens a page in a new browser profile. The test fails if one of its scripts throws. */
+/** Opens a page in a new browser profile. The test fails if one of its scripts throws, or if a cache may store a cookie. */
 export async function newDevice(): Promise<Page> {
   const context = await (await browser).newContext({ baseURL: origin });
   const errors: Error[] = [];
   context.setDefaultTimeout(60_000);
   context.on("weberror", (event) => errors.push(event.error()));
+  context.on("response", async (response) => {
+    const headers = await response.allHeaders().catch((): Record<string, string> => ({})); // the page may have closed
+    const control = headers["cache-control"];
+    const isStored = control ? !/private|no-store/.test(control) : response.request().method() === "GET" && response.ok();
+    if (isStored && headers["set-cookie"] && response.url().startsWith(origin)) errors.push(new Error(`cacheable: ${response.url()}`));
+  });
   onTestFinished(async () => {
     await context.close();
     expect(errors).toEqual([]);

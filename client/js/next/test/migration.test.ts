@@ -17,11 +17,11 @@ async function ask(sub?: string): Promise<[number, string | undefined]> {
   const headers = { cookie: [...browser.cookies.keys()].map((name) => `${name}=`).join("; ") };
   const request = new NextRequest("https://shop.example/account", { headers });
   const { proxy } = await reader.load("proxy.ts");
-  const token = () => browser.cookies.get("__Host-holdfast")?.value;
-  const before = token();
+  const cookies = () => JSON.stringify([...browser.cookies]);
+  const before = cookies();
   const { status, headers: sent } = await browser.act<Promise<Response>>(() => proxy(request));
   if (status === 200) {
-    const stored = token() === before ? null : "private, no-store";
+    const stored = cookies() === before ? null : "private, no-store";
     expect(sent.get("cache-control"), "a shared cache must not store the cookie with a page").toBe(stored);
   }
   const { auth } = await reader.load("lib/session.ts");
