@@ -21,6 +21,7 @@ stage-tests: test-server
 stage-browsers:
 	@$(call TOGETHER,-j2 test-console e2e SHORT=1)
 	@$(call TOGETHER,-j2 e2e-django nice-simulate FOR=0s ARGS=-failovers=1000)
+	@$(call TOGETHER,-j2 test-routers ARGS=--short)
 stage-release:
 	@$(call TOGETHER,-j2 test-release test-site)
 	@$(call TOGETHER,-j2 test-bench nice-vet-macos)

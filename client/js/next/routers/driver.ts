@@ -78,14 +78,19 @@ export async function launch(engine: Engine): Promise<Browser> {
     return value;
   }
   await until(() => send("GET", "/status"), program);
-  const capabilities = { alwaysMatch: { timeouts: { script: 15_000 }, ...options[engine] } };
+  // chromedriver sometimes misses the end of a page load, so `goto` waits by itself.
+  const capabilities = { alwaysMatch: { pageLoadStrategy: "none", timeouts: { script: 15_000 }, ...options[engine] } };
   base += `/session/${(await send<{ sessionId: string }>("POST", "/session", { capabilities })).sessionId}`;
 
   const browser: Browser = {
     // Firefox runs a script in a sandbox, whose objects and promises the page can't use. The page's eval leaves it.
     run: (expression) => send("POST", "/execute/sync", { script: "return window.eval(arguments[0])", args: [expression] }),
     waitFor: (expression, ms) => until(() => browser.run(`Boolean(${expression})`), expression, ms),
-    goto: (url) => send("POST", "/url", { url }),
+    async goto(url) {
+      await browser.waitFor("window.isFormer = true");
+      await send("POST", "/url", { url });
+      await browser.waitFor(`!window.isFormer && document.readyState === "complete"`);
+    },
     async newTab() {
       const former = await send<string>("GET", "/window");
       const { handle } = await send<{ handle: string }>("POST", "/window/new", { type: "tab" });

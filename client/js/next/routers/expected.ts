@@ -33,6 +33,21 @@ export const limits: Limit[] = [
     faults: ["typed text lost"],
     reason: "With a fragment, the Pages Router only scrolls, so the provider reloads.",
   },
+  {
+    cells: / 15 app: (login|switch|update|webhook), push to prefetched$/,
+    faults: ["wrong page"],
+    reason: "Next.js 15 uses a prefetched redirect until the refresh has finished.",
+  },
+  {
+    cells: / pages: (logout|revocation), redirect\+back$/,
+    faults: ["former user's draft"],
+    reason: "The browser itself fills in the form fields of a page in its history.",
+  },
+  {
+    cells: / pages: guarded logout, late redirect$/,
+    faults: ["wrong page"],
+    reason: "The reload after `signOut` ends a handler that awaits anything else before it navigates.",
+  },
 ];
 
 /** Add a cell only after it has passed with `--rounds=10` on a busy machine. */

@@ -38,7 +38,8 @@ function judge(cell: Sequence, { place, page, shown, everything }: Seen, users: 
   const mayLag = end === "elsewhere" || (cell.isDeployed && hasDraft) || (cell.isDown && hasLeft);
   const text = cell.to ? `${users[cell.to]}:pro` : "guest";
   return Object.entries({
-    "former user's data": hasLeft && (everything.includes(users.ada) || everything.includes("draft")), // rule 1
+    "former user's data": hasLeft && everything.includes(users.ada), // rule 1
+    "former user's draft": hasLeft && everything.includes("draft"), // rule 1
     "wrong page": !(cell.isDown && hasLeft) && place !== end + cell.hash && !(hasLeft && place === end), // rule 2
     stale: !mayLag && (!page || !place.startsWith(page) || shown.some((each) => each !== text)), // rule 3
     "typed text lost": hasDraft && !everything.includes("draft"),
@@ -84,7 +85,7 @@ export async function play(cell: Sequence, { router, browser, gateway, holdfast 
       [looks, good] = gateway.quiet < 200 ? [0, 0] : [looks + 1, faults.length ? 0 : good + 1];
       if (gateway.renders > mostRenders) return ["too many renders"];
       if (good > (mayReloadLate ? 7 : 1)) return [];
-      if (looks > (cell.downloads ? 45 : 15)) return gateway.log.push(JSON.stringify(seen)), faults;
+      if (looks > (cell.downloads || cell.logsInElsewhere ? 45 : 15)) return gateway.log.push(JSON.stringify(seen)), faults;
     }
   }
 

@@ -9,7 +9,7 @@
 import { Holdfast } from "@holdfast/node";
 import { startServer } from "@holdfast/server";
 import { execFileSync, spawn } from "node:child_process";
-import { cpSync, rmSync } from "node:fs";
+import { cpSync, readFileSync, rmSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { engines, launch, type Browser, type Engine } from "./driver.ts";
 import { inCI, limits } from "./expected.ts";
@@ -49,11 +49,12 @@ function serve({ dir, env }: Build): Promise<number> {
     rmSync(dir, { recursive: true, force: true }); // the cache of Next.js misses changes in node_modules
     cpSync("site", dir, { recursive: true });
     for (const name of ["node", "react", "next"]) {
-      for (const file of ["package.json", "dist", "cjs"]) {
+      const { files } = JSON.parse(readFileSync(`../../${name}/package.json`, "utf8"));
+      for (const file of ["package.json", ...files]) {
         cpSync(`../../${name}/${file}`, `${dir}/../node_modules/@holdfast/${name}/${file}`, { recursive: true });
       }
     }
-    execFileSync(process.execPath, [next, "build"], { ...options, encoding: "utf8" });
+    execFileSync(process.execPath, [next, "build"], { ...options, encoding: "utf8", stdio: "pipe" });
   }
   const start = [next, "start", "-H", "localhost", "-p", "0"];
   const child = spawn(process.execPath, start, { ...options, stdio: ["ignore", "pipe", "ignore"] });

@@ -9,10 +9,11 @@ import {
   type SessionProviderProps as ReactProviderProps,
 } from "@holdfast/react";
 import { useRouter as usePagesRouter } from "next/compat/router.js";
-import { useRouter } from "next/navigation.js";
-import type { NextRouter } from "next/router.js";
-import { Fragment, useEffect, useRef, useState, useTransition, type ReactNode } from "react";
+import { Fragment, useEffect, useState, type ReactNode } from "react";
+import { AppRouterSync } from "./app-router.js";
+import { PagesRouterSync } from "./pages-router.js";
 import { configuredBasePath } from "./return-path.js";
+import { stateOf } from "./tab.js";
 
 export {
   SessionError,
@@ -58,10 +59,13 @@ export function SessionProvider({ session, fetch, children, ...props }: SessionP
     return () => void (wanted = false);
   }, [session, first, firstRead]);
   const rendered = session instanceof Promise ? arrived : session;
+  const pagesRouter = usePagesRouter();
   const { basePath = `${configuredBasePath()}/api/session` } = props;
   return (
     <ReactProvider {...props} basePath={basePath} session={rendered} fetch={firstRead?.fetch ?? fetch}>
-      <RenderedSession state={stateOf(rendered)} source={session} />
+      {pagesRouter
+        ? <PagesRouterSync rendered={stateOf(rendered)} router={pagesRouter} />
+        : <AppRouterSync rendered={stateOf(rendered)} source={session} />}
       <UsersState passed={session} rendered={rendered}>{children}</UsersState>
     </ReactProvider>
   );
@@ -117,99 +121,8 @@ function answeredByServer(send: typeof fetch = fetch): FirstRead {
       asked = true;
       const session = await earliest;
       if (session === undefined) return send(url, init);
-      return session ? Response.json({ session }) : new Response(null, { status: 401 });
+      // Response.json needs Safari 17.
+      return session ? new Response(JSON.stringify({ session })) : new Response(null, { status: 401 });
     },
   };
 }
-
-/**
- * Asks the server to render the page again when the browser's session changes and differs from the session with which
- * the page was rendered. `source` is the provider's `session`, which each rendering on the server replaces.
- */
-function RenderedSession(
-  { state: rendered, source }: { state: string | undefined; source: SessionProviderProps["session"] },
-): null {
-  const { status, session } = useSession();
-  const router = useRouter();
-  const pagesRouter = usePagesRouter();
-  const known = status === "loading" ? undefined : stateOf(session);
-  const before = useRef(rendered);
-  const userBefore = useRef(session?.user_id);
-  const isNavigating = useIsNavigating();
-  const [isPending, startTransition] = useTransition();
-  const outdated = useRef<{ source: unknown }>(undefined);
-  useEffect(() => {
-    if (isPending || !outdated.current) return;
-    // Next.js 15 discards a refresh if a navigation interrupts it, and keeps the previous user's layouts and pages.
-    if (outdated.current.source === source) router.refresh();
-    // The new rendering may also come from an earlier refresh, which was sent before a login's cookie had arrived.
-    else Promise.resolve(source).then((shown) => shown?.id !== session?.id && router.refresh(), () => {});
-    outdated.current = undefined;
-  }, [isPending]);
-  useEffect(() => {
-    if (known === undefined || isNavigating) return;
-    const previous = before.current;
-    if (pagesRouter && userBefore.current && userBefore.current !== session?.user_id) {
-      reload(pagesRouter); // clears the former user's data from caches in modules, such as SWR's
-    } else if (previous !== undefined && known !== previous && known !== rendered) {
-      if (pagesRouter?.asPath.includes("#")) {
-        reload(pagesRouter); // `replace` would only scroll
-      } else if (pagesRouter) {
-        // A shallow or failed navigation renders nothing, so compare again after it.
-        renderUnlessLeaving(pagesRouter, () => (before.current = previous));
-      } else {
-        const isOtherSession = known.split(".")[0] !== previous.split(".")[0];
-        // Without a `source`, every refresh would seem discarded.
-        if (source !== undefined || isOtherSession) outdated.current = { source };
-        startTransition(() => router.refresh());
-        // Logins and logouts often end with `router.push("/"); router.refresh()`. The router of Next.js 15 then hangs,
-        // unless another action waits behind the refresh that the navigation discards.
-        if (isOtherSession) router.refresh();
-      }
-    }
-    before.current = known;
-    userBefore.current = session?.user_id;
-    // Do not add `rendered` to the dependencies: if the server rendered a session older than the browser's, each
-    // rendering would cause another one, in an endless loop.
-  }, [known, router, isNavigating]);
-  return null;
-}
-
-/** Reloads at once, so that the app's own navigation comes later and wins, as in `await signOut(); router.push("/")`. */
-function reload(router: NextRouter): void {
-  router.reload();
-  router.events.on("routeChangeStart", (url: string) => location.assign(url));
-  router.events.on("routeChangeComplete", () => router.reload()); // the router's `pushState` may have canceled the load
-}
-
-/** Renders the page again, unless the app has just called `push`. The Pages Router announces that a moment late. */
-function renderUnlessLeaving(router: NextRouter, onLeaving: () => void): void {
-  let isLeaving = false;
-  const listener = (): void => {
-    isLeaving = true;
-    onLeaving();
-  };
-  router.events.on("routeChangeStart", listener);
-  setTimeout(() => {
-    router.events.off("routeChangeStart", listener);
-    if (!isLeaving) void router.replace(router.asPath, undefined, { scroll: false });
-  });
-}
-
-/** Reports whether the Pages Router is loading a page. Its `replace` would cancel that. */
-function useIsNavigating(): boolean {
-  const events = usePagesRouter()?.events;
-  const [isNavigating, setIsNavigating] = useState(false);
-  useEffect(() => {
-    const removers = (["routeChangeStart", "routeChangeComplete", "routeChangeError"] as const).map((type) => {
-      const listener = (): void => setIsNavigating(type === "routeChangeStart");
-      events?.on(type, listener);
-      return () => events?.off(type, listener);
-    });
-    return () => removers.forEach((remove) => remove());
-  }, [events]);
-  return isNavigating;
-}
-
-const stateOf = (session: Session | null | undefined): string | undefined =>
-  session === undefined ? undefined : session ? `${session.id}.${session.version}` : "signed out";

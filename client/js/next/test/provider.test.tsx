@@ -63,6 +63,13 @@ test("a static page begins without a session, and takes the one that follows it 
   expect(refresh).not.toHaveBeenCalled();
 });
 
+test("a promised session arrives without Response.json, which Safari 16 lacks", async ({ onTestFinished }) => {
+  const json = vi.spyOn(Response, "json").mockImplementation(() => { throw new TypeError(); });
+  onTestFinished(() => json.mockRestore());
+  await show(Promise.resolve(ada(1)));
+  expect(place.textContent).toBe("authenticated 1");
+});
+
 test("a static page for who is signed out asks nothing either", async () => {
   await show(Promise.resolve(null));
   expect(place.textContent).toBe("unauthenticated ");
@@ -113,12 +120,29 @@ test("a refresh is repeated if the page was rendered with another session", asyn
 });
 
 // Otherwise, Next.js 15 never runs the application's own refresh in `router.push("/"); router.refresh()`, and hangs.
-test("after a logout, a second refresh waits behind the first", async () => {
+test.for([
+  { version: "15.5.0", refreshes: 2 },
+  { version: "16.5.0", refreshes: 1 },
+])("only in an old router, a second refresh waits behind the first: %o", async ({ version, refreshes }, { onTestFinished }) => {
+  vi.stubGlobal("next", { version });
+  onTestFinished(() => void vi.stubGlobal("next", undefined));
   refresh.mockImplementation(() => root.render(page(null)));
   await show(ada(1));
   fetch.mockImplementation(async () => new Response(null, { status: 401 }));
   await act(async () => void window.dispatchEvent(new Event("online")));
-  expect(refresh).toHaveBeenCalledTimes(2);
+  expect(refresh).toHaveBeenCalledTimes(refreshes);
+});
+
+test("a change waits while the browser leaves the page, but not forever", async ({ onTestFinished }) => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  await show(ada(1));
+  await act(async () => void window.dispatchEvent(new Event("beforeunload")));
+  await act(async () => void window.dispatchEvent(new Event("online")));
+  expect(place.textContent).toBe("authenticated 2");
+  expect(refresh).not.toHaveBeenCalled();
+  await act(async () => void vi.advanceTimersByTime(10_000));
+  expect(refresh).toHaveBeenCalled();
 });
 
 test("below a basePath, the browser calls the routes there, and finds the login page", async () => {
@@ -186,7 +210,8 @@ test.for([
   { from: "ada", to: "ada", reloads: 0 },
   { from: null, to: "ada", reloads: 0 },
 ])("in the Pages Router, the document reloads when a user leaves: %o", async ({ from, to, reloads }) => {
-  const router = { asPath: "/", replace: vi.fn(), reload: vi.fn(), events: new EventEmitter() } as unknown as NextRouter;
+  const reload = vi.fn(() => window.dispatchEvent(new Event("beforeunload")));
+  const router = { asPath: "/", replace: vi.fn(), reload, events: new EventEmitter() } as unknown as NextRouter;
   const session = { ...ada(1), id: "2", user_id: to, created_at: "2026-01-02T00:00:00.000Z" };
   await act(async () => root.render(<RouterContext value={router}>{page({ ...ada(1), user_id: from })}</RouterContext>));
   fetch.mockImplementation(async () => (to ? Response.json({ session }) : new Response(null, { status: 401 })));
