@@ -2,7 +2,7 @@
 .PHONY: test-all chaos-and-soak test-server stage-lint stage-tests stage-browsers stage-release stage-chaos
 
 SEPARATELY := $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
-CLIENT_TESTS := test-js test-frameworks test-client test-django test-python test-redis
+CLIENT_TESTS := test-js test-frameworks test-client test-django test-django-current test-django-upstream test-python test-redis
 
 # Tests on real nodes often wait, so several run at once. A target that only computes gets a low priority.
 # The chaos tests judge speed, so they run alone.

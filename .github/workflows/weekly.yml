@@ -17,7 +17,14 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [mutants, fuzz, crashpoints, differential, test-routers, "simulate FOR=45m SEED=${{ github.run_number }}000000"]
+        target:
+          - mutants
+          - fuzz
+          - crashpoints
+          - differential
+          - test-routers
+          - django-model SEED=${{ github.run_number }}0000
+          - simulate FOR=45m SEED=${{ github.run_number }}000000
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     container:

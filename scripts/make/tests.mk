@@ -1,6 +1,6 @@
 # The tests of each part.
 .PHONY: quick-go quick-redis quick-js quick-django quick-python test-client test-bench test-redis install-frameworks test-frameworks
-.PHONY: differential test-django test-python test-helm test-kubernetes test-docker test-workflows
+.PHONY: differential test-django test-django-current test-django-upstream django-model test-python test-helm test-kubernetes test-docker test-workflows
 
 # Build the tools with `go build`: `go tool` would compile the standard library again for them, without -trimpath.
 bin/gotestsum: TOOL := gotest.tools/gotestsum
@@ -57,7 +57,17 @@ differential: build install-frameworks ## Find faults: compare the framework sto
 	@cd client/conformance/frameworks && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout 2h -v ./differential -run '_$(STORE)' -all $(ARGS)
 
 test-django: build ## Test one part: test the Django package against real nodes; ARGS=tests.test_sessions selects tests
-	scripts/test-django $(ARGS)
+	scripts/test-django $(or $(ARGS),--exclude-tag=current)
+test-django-current: build ## Test one part: the same on the current Django, plus PostgreSQL and the model's fixed seeds
+	@scripts/ci-packages pages || { test "$$HOLDFAST_TOOLS" != required; exit; }; \
+	PYTHON="$$HOME/.cache/holdfast/pages/bin/python" scripts/test-django $(ARGS)
+test-django-upstream: build ## Test one part: run Django's own tests of sessions and caches with the package; needs Debian
+	@scripts/ci-packages python3-django && tests=$$(scripts/django-sources) || \
+		{ echo "NOT CHECKED: Django's own tests" >&2; test "$$HOLDFAST_TOOLS" != required; exit; }; \
+	DJANGO_TESTS=$$tests PYTHON=/usr/bin/python3 scripts/test-django tests.test_upstream
+SEEDS ?= 2000
+django-model: ## Find faults: compare random requests with Django's own sessions, for SEEDS seeds from SEED
+	@HOLDFAST_TEST_SEEDS=$(SEED):$$(($(SEED) + $(SEEDS))) $(MAKE) test-django-current ARGS=tests.test_model
 
 test-python: build ## Test one part: test the package for FastAPI and Flask against real nodes; ARGS=tests.test_shops selects tests
 	scripts/test-python $(ARGS)
@@ -74,4 +84,4 @@ test-docker: pack-js ## Test one part: build the images, and run both Compose fi
 
 test-workflows: export PATH := $(HOME)/.cache/holdfast/actionlint/bin:$(PATH)
 test-workflows: ## Test one part: lint the workflows in .github, and the scripts that publish releases
-	@scripts/ci-packages actionlint || { test "$$HOLDFAST_TOOLS" != required; exit; }; actionlint && shellcheck scripts/bench/pages/prepare .ci/failures-last .ci/stages scripts/flaky scripts/install-python deploy/render/start examples/next-django/on-render scripts/lint/run scripts/publish scripts/publish-packages scripts/test-arm64 scripts/test-docker .ci/test-side-by-side scripts/version
+	@scripts/ci-packages actionlint || { test "$$HOLDFAST_TOOLS" != required; exit; }; actionlint && shellcheck scripts/bench/pages/prepare .ci/failures-last .ci/stages scripts/django-sources scripts/flaky scripts/install-python deploy/render/start examples/next-django/on-render scripts/lint/run scripts/publish scripts/publish-packages scripts/test-arm64 scripts/test-docker .ci/test-side-by-side scripts/version

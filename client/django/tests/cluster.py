@@ -25,9 +25,9 @@ for variable in list(os.environ):
 
 
 class Cluster:
-    """A cluster of three nodes on loopback addresses. The caller must stop it."""
+    """A cluster on loopback addresses. The caller must stop it."""
 
-    def __init__(self, *flags):
+    def __init__(self, *flags, size=3):
         self._bin = Path(os.environ.get("HOLDFAST_BIN", ROOT / "bin" / "holdfast"))
         if not self._bin.exists():
             raise RuntimeError(f"{self._bin} is not there: run make build first")
@@ -35,10 +35,10 @@ class Cluster:
         self._run("cluster-key", "create", "--out", self._dir / "cluster.key")
         self.key = self._create_key("service")
         self.operator_key = self._create_key("operator")
-        ports = free_ports(9)
-        common = ["--join", ",".join(ports[2::3]), "--bootstrap-expect", "3", "--drain-wait", "0s", *flags]
+        ports = free_ports(3 * size)
+        common = ["--join", ",".join(ports[2::3]), "--bootstrap-expect", size, "--drain-wait", "0s", *flags]
         common += ["--cluster-key-file", self._dir / "cluster.key", "--keys-file", self._dir / "keys.json"]
-        self.nodes = [self._node(f"n{i + 1}", ports[3 * i : 3 * i + 3], common) for i in range(3)]
+        self.nodes = [self._node(f"n{i + 1}", ports[3 * i : 3 * i + 3], common) for i in range(size)]
         try:
             for node in self.nodes:
                 node.start()

@@ -43,7 +43,7 @@ TEMPLATES = [
     }
 ]
 
-if "DJANGO_TESTS" in os.environ:  # test_upstream.py sets this to the folder with Django's own tests
+if "DJANGO_TESTS" in os.environ:  # `make test-django-upstream` sets this to the folder with Django's own tests
     # Import only these packages, and remove the folder from the path again. The folder also contains a package
     # "requests", which REST framework would import instead of the library.
     sys.path.append(os.environ["DJANGO_TESTS"])

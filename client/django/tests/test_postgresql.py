@@ -1,4 +1,4 @@
-"""Repeats the tests that depend on the database or on Django's internals on PostgreSQL, with the current Django."""
+"""Repeats the tests that depend on the database on PostgreSQL, with the current Django."""
 
 from __future__ import annotations
 
@@ -10,12 +10,11 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Iterator
 
-from django.test import SimpleTestCase
+from django.test import SimpleTestCase, tag
 
 from .cluster import ROOT, die_with_the_tests, until
 
-TOOLS = Path.home() / ".cache/holdfast"
-BIN = TOOLS / "pages/bin"
+BIN = Path.home() / ".cache/holdfast/pages/bin"
 SETTINGS = """
 from tests.settings import *
 DATABASES = {"default": {"ENGINE": "django.db.backends.postgresql", "NAME": "postgres"}}
@@ -40,18 +39,17 @@ def postgresql(directory: str) -> Iterator[dict[str, str]]:
             server.send_signal(signal.SIGINT)
 
 
+@tag("current")
 class PostgreSQLTests(SimpleTestCase):
     def test_with_the_current_django(self) -> None:
-        rest_framework = next(TOOLS.glob("frameworks/lib/python*/site-packages/rest_framework"), None)
-        if not rest_framework or not (BIN / "postgres").exists():
+        if not (BIN / "postgres").exists():
             give_up = self.fail if os.environ.get("HOLDFAST_TOOLS") == "required" else self.skipTest
-            give_up("run `scripts/ci-packages pages` and `scripts/ci-packages frameworks`")
+            give_up("run `scripts/ci-packages pages`")
         with tempfile.TemporaryDirectory() as directory, postgresql(directory) as env:
             Path(directory, "on_postgresql.py").write_text(SETTINGS)
-            Path(directory, "rest_framework").symlink_to(rest_framework)
             env["PYTHONPATH"] = directory
             command = [BIN / "python", "-m", "django", "test", "--settings", "on_postgresql"]
             command += ["tests.test_eagerimport.EagerImportTests", "tests.test_import.UserSessionTests"]
-            command += ["tests.test_guards", "tests.test_lockout.CommitTests"]
+            command += ["tests.test_costs", "tests.test_lockout.CommitTests"]
             done = subprocess.run(command, cwd=ROOT / "client/django", env=env, capture_output=True, check=False)
         self.assertEqual(done.returncode, 0, done.stderr.decode())

@@ -1,0 +1,392 @@
+"""Sends random requests from three browsers and two users, and checks every browser after each request.
+
+Django's own database sessions are the oracle for ``request.session``, and ``token_after`` is the oracle for token
+sessions. Requests never overlap: client/conformance/frameworks/differential tests that.
+
+Each seed is six requests. `make django-model SEED=150` runs 2,000 more seeds, and SEEDS=1 repeats one.
+"""
+
+from __future__ import annotations
+
+import logging
+import os
+import random
+from contextlib import ExitStack, closing, contextmanager, suppress
+from functools import lru_cache
+from itertools import chain, count
+from typing import Any, Dict, Iterator, NamedTuple, Sequence, Union
+from unittest import mock
+
+from asgiref.sync import async_to_sync
+from django.conf import settings
+from django.contrib.sessions.models import Session
+from django.db import connection
+from django.http import HttpResponse
+from django.test import AsyncClient, Client, TransactionTestCase, override_settings, tag
+from django.utils.http import urlencode
+from django_holdfast.client import SessionLimitError, UnavailableError
+from django_holdfast.conf import get_holdfast
+from django_holdfast.services import SessionService
+from django_holdfast.sessions import hashed
+
+from .cluster import Cluster
+from .runner import ids, new_user
+from .steps import Steps, trace
+from .test_shared import frontend_login
+
+Cookies = Dict[str, str]
+Ending = Union[str, int]
+
+DB = "django.contrib.sessions.backends.db"
+STEPS = [name for name in vars(Steps) if not name.startswith("_")]
+STARTS = ["", "write token_write", "login write", "token_login token_write", "login write token_login token_write"]
+# An ending is the view's status, the session limit, or the number of calls to the cluster before an outage begins.
+ENDINGS = ["200", "200", "200", "500", "500", "403", "limit"] * 4 + [*range(4), *range(10)]
+
+
+class Config(NamedTuple):
+    engine: str  # "linked", "unlinked", "db", or "stock", which also has Django's own middleware
+    view: str
+    shared: bool
+    save_always: bool
+    atomic: bool
+
+
+class Data(NamedTuple):
+    """The content of a session."""
+
+    user: str | None = None
+    notes: tuple[str, ...] = ()
+
+
+class Seen(NamedTuple):
+    """A browser's two sessions."""
+
+    django: Data = Data()
+    token: Data = Data()
+
+
+class Site(ExitStack):
+    """Applies a configuration until it's closed, and has two new users. A browser is a dict of cookies."""
+
+    def __init__(self, config: Config) -> None:
+        super().__init__()
+        self.config = config
+        self.users = {name: new_user(f"{name}{next(ids)}") for name in ("ada", "bob")}
+        self.names = {str(user.pk): name for name, user in self.users.items()}
+        package = "django.contrib.sessions" if config.engine == "stock" else "django_holdfast"
+        changes = {
+            "MIDDLEWARE": [f"{package}.middleware.SessionMiddleware", *settings.MIDDLEWARE[1:]],
+            "SESSION_ENGINE": "django_holdfast.sessions" if "linked" in config.engine else DB,
+            "SESSION_SAVE_EVERY_REQUEST": config.save_always,
+        }
+        self.enter_context(override_settings(**changes))
+        options = {"LINK_SESSIONS": config.engine == "linked", "SHARED_SESSIONS": config.shared}
+        self.enter_context(mock.patch.dict(settings.HOLDFAST, options))
+        self.enter_context(mock.patch.dict(connection.settings_dict, ATOMIC_REQUESTS=config.atomic))
+
+    def get(self, cookies: Cookies, view: str, **query: Any) -> HttpResponse:
+        client = (AsyncClient if view == "coroutine" else Client)(raise_request_exception=False)
+        client.cookies.load(cookies)
+        response = client.get(f"/{view}?{urlencode(query, doseq=True)}")
+        if view == "coroutine":
+            response = async_to_sync(result_of)(response)
+        cookies.clear()
+        cookies.update({name: each.value for name, each in client.cookies.items() if each.value})
+        return response
+
+    def run(self, cookies: Cookies, user: str, steps: Sequence[str], ending: Ending, note: str, **more: Any) -> int:
+        vars(trace).update(begun=(), done=(), token="")
+        query = {"user": self.users[user].pk, "steps": steps, "ending": ending, "note": note, **more}
+        return self.get(cookies, self.config.view, **query).status_code
+
+    def look(self, cookies: Cookies) -> Seen:
+        """Returns a browser's sessions, and checks that Django accepts their users if and only if they're active."""
+        if not cookies:
+            return Seen()
+        accepted, user_id, notes = self.get(dict(cookies), "page").json()
+        seen = Seen(Data(self.names.get(user_id), tuple(notes)), self.in_frontend(cookies))
+        active = [each.user if self.is_active(each.user) else None for each in seen]
+        assert [self.names.get(each) for each in accepted] == active, "only active users are accepted"
+        return seen
+
+    def in_frontend(self, cookies: Cookies) -> Data:
+        session = SessionService.get_session(cookies.get("holdfast"))
+        return Data(self.names.get(session.user_id), tuple(session.data.get("notes", ()))) if session else Data()
+
+    def is_active(self, name: str) -> bool:
+        return name is not None and self.users[name].is_active
+
+    def set_active(self, name: str, is_active: bool) -> None:
+        self.users[name].is_active = is_active
+        self.users[name].save(update_fields=["is_active"])
+
+
+async def result_of(awaitable: Any) -> Any:
+    return await awaitable
+
+
+@contextmanager
+def trouble(ending: Ending, user: Any) -> Iterator[None]:
+    """Causes the outage or the session limit that an ending asks for."""
+    transport, calls = get_holdfast().transport, count()
+
+    def call(request: Any, send: Any = transport.call) -> Any:
+        if isinstance(ending, int) and next(calls) >= ending:
+            raise UnavailableError("unreachable")
+        return send(request)
+
+    with ExitStack() as stack:
+        with suppress(SessionLimitError):
+            while ending == "limit":
+                stack.callback(SessionService.invalidate_session, frontend_login(user.pk))
+        stack.enter_context(mock.patch.object(transport, "call", call))
+        yield
+
+
+@lru_cache(maxsize=None)
+def in_stock(
+    config: Config, old_user: str | None, is_barred: bool, has_notes: bool, user: str, steps: Sequence[str], ending: Ending
+) -> tuple[int, Data]:
+    """Returns the status and the session that Django's own middleware and engine give for a request."""
+    cookies = {}
+    with Site(config) as stock:
+        stock.run(cookies, old_user or user, ["login"] * bool(old_user) + ["write"] * has_notes, "200", "old")
+        if is_barred:
+            stock.set_active(old_user, False)
+        return stock.run(cookies, user, steps, ending, "new", stock=1), stock.look(cookies).django
+
+
+class Case:
+    """One request, with its browser's sessions before and after it."""
+
+    def __init__(
+        self, site: Site, cookies: Cookies, before: Seen, user: str, steps: Sequence[str], ending: Ending, note: str
+    ) -> None:
+        self.site, self.config, self.before = site, site.config, before
+        self.user, self.steps, self.ending, self.note = user, steps, ending, note
+        self.sent, self.cookies = dict(cookies), cookies
+        account = site.users[user]
+        password = account.password
+        with trouble(ending, account):
+            self.status = site.run(cookies, user, steps, ending, note)
+        self.begun, self.done, self.rotated = trace.begun, trace.done, trace.token
+        account.refresh_from_db()
+        self.has_new_password = account.password != password
+        self.has_rolled_back = "password" in self.begun and self.config.atomic and not self.has_new_password
+        self.is_outage = isinstance(ending, int)
+        self.after = site.look(cookies)
+
+    def is_barred(self, data: Data) -> bool:
+        return data.user is not None and not self.site.is_active(data.user)
+
+    def switches(self, login: str, old: Data) -> bool:
+        return login in self.begun and old.user not in (None, self.user)
+
+    def changes_key_after(self, step: str) -> bool:
+        return step in self.begun and bool({"cycle_key", "password"} & set(self.begun[self.begun.index(step) + 1 :]))
+
+    def django_after(self, steps: Sequence[str], ending: Ending = "200") -> tuple[int, Data]:
+        config, old = self.config._replace(engine="stock", view="plain", shared=False), self.before.django
+        if ending == "500" and self.config.engine != "db":  # Holdfast's engine must do as well as a rollback
+            config = config._replace(atomic=True)
+        steps = tuple(step for step in steps if not step.startswith("token"))
+        status, new = in_stock(config, old.user, self.is_barred(old), bool(old.notes), self.user, steps, ending)
+        return status, Data(new.user, sum((old.notes if each == "old" else (self.note,) for each in new.notes), ()))
+
+    def token_after(self, steps: Sequence[str]) -> Data:
+        """Returns the token session that the manual promises for these steps."""
+        token, is_new = self.before.token, False
+        has_login = self.site.is_active(self.before.django.user)
+        has_authenticated = self.config.view == "rest" and self.site.is_active(token.user)
+        for step in steps:
+            is_barred = self.is_barred(token)
+            if step == "token_login":
+                token, is_new = Data(self.user, () if token.user else token.notes), True
+            elif step == "token_write" and (is_barred or token == Data()):
+                token, is_new = Data(None, (self.note,)), True
+            elif step == "token_write":
+                token = Data(token.user, (*token.notes, self.note))
+            elif step == "token_logout" or step in ("end_all", "end_others") and token.user == self.user:
+                token = Data()
+            elif step == "logout" and not is_new:
+                is_djangos = not self.config.shared and (token.user or has_login)
+                token = Data() if is_barred or has_authenticated or is_djangos else token
+            has_login = step == "login" or has_login and step != "logout"
+        return token
+
+    def broken_rules(self) -> Iterator[str]:
+        """Yields the rules that this request has broken for its own browser."""
+        yield from self.after_success() if self.status == 200 else self.after_failure()
+        if is_two_users(self.after) and not is_two_users(self.before):
+            yield "a browser is one user"
+        token = self.cookies.get("holdfast", "")
+        if self.after.token.user and session_id(token) == session_id(self.rotated) and token != self.rotated:
+            yield "a rotated token reaches the browser"
+        kept = {session_id(value) for value in self.cookies.values()}
+        dropped = self.site.look({name: value for name, value in self.sent.items() if session_id(value) not in kept})
+        if dropped.django.user and not (self.config.engine == "db" and self.config.atomic and self.status != 200):
+            yield "a dropped key is logged out"  # a rollback restores the row, also without Holdfast
+        if dropped.token.user:
+            yield "a dropped token is logged out"
+
+    def after_success(self) -> Iterator[str]:
+        status, django = self.django_after(self.steps)
+        has_lost_write = status != 200 and bool({"write", "login"} & set(self.steps))
+        has_lost_write |= status != 200 and "nested_write" in self.steps and bool(self.before.django.notes)
+        if self.after.django != django or has_lost_write:
+            yield "request.session is as in Django"
+        if self.after.token != self.token_after(self.steps):
+            yield "the token session is as in the manual"
+
+    def after_failure(self) -> Iterator[str]:
+        """A failed request may stop after any step, but a logout that has returned holds."""
+        expected = "503" if self.is_outage else "409" if self.ending == "limit" else self.ending
+        if str(self.status) != expected and self.status != self.django_after(self.steps, self.ending)[0]:
+            yield "the status names the cause"
+        parts = [self.begun[:n] for n in range(len(self.begun) + 1)]
+        endings = ["200", "403" if self.ending == "403" else "500"]
+        in_django = (self.django_after(part, ending)[1] for part in parts for ending in endings)
+        has_old_hash = self.has_new_password and self.before.django.user == self.user
+        if self.after.django not in chain([self.before.django], [Data()] * has_old_hash, in_django):
+            yield "a failure keeps request.session"
+        if self.after.token not in map(self.token_after, parts):
+            yield "a failure keeps the token session"
+        if self.status >= 500 and any(new.user not in (None, old.user) for old, new in zip(self.before, self.after)):
+            yield "a 5xx logs nobody in"
+        if self.after.token.user and "token_login" not in self.begun and self.token_after(self.done) == Data():
+            yield "a token's logout holds"
+        finished = self.begun if self.config.engine == "db" else self.done  # the database has no outage
+        if self.after.django.user and finished[-1:] == ("logout",):
+            yield "Django's logout holds"
+
+    def allowed_elsewhere(self, data: Data) -> set[Data]:
+        """Returns what may have become of a session in another browser."""
+        if data.user != self.user or not (self.has_new_password or {"end_all", "end_others"} & set(self.begun)):
+            return {data}
+        return {Data()} if self.status == 200 and not self.is_outage else {data, Data()}
+
+
+def is_two_users(seen: Seen) -> bool:
+    return len({each.user for each in seen} - {None}) == 2
+
+
+def session_id(cookie: str) -> str:
+    return cookie.partition(".")[0]
+
+
+# The faults that are known: the rule, and the cases that break it. Delete an entry when you fix its fault.
+KNOWN = [
+    # Each kind of login leaves the other kind's session alone.
+    ("a browser is one user", lambda c: c.switches("login", c.before.token)),
+    ("a browser is one user", lambda c: c.switches("token_login", c.before.django)),
+    # A failed login as another user logs the first one out.
+    ("a failure keeps request.session", lambda c: c.switches("login", c.before.django)),
+    ("a failure keeps the token session", lambda c: c.switches("token_login", c.before.token)),
+    # A 5xx withholds the cookie of a new session, but doesn't end the session.
+    ("every login has a browser", lambda c: "token_login" in c.done and c.status == 500),
+    # A guest's cookie replaces that of an inactive user, whose session continues.
+    ("every login has a browser", lambda c: "token_write" in c.begun and c.is_barred(c.before.token)),
+    ("a dropped token is logged out", lambda c: "token_write" in c.begun and c.is_barred(c.before.token)),
+    # An outage after a login has replaced the old session loses both.
+    ("a failure keeps the token session", lambda c: "token_login" in c.begun and c.is_outage),
+    # A rollback restores the old password, but the session has the new one's hash.
+    ("a failure keeps request.session", lambda c: c.has_rolled_back and (c.ending == "403" or "login" in c.begun)),
+    ("a failure keeps request.session", lambda c: c.has_rolled_back and c.changes_key_after("password")),
+    ("a failure keeps the token session", lambda c: c.has_rolled_back and "token_login" in c.begun),
+    # A key change stores a new login early, so a failure can't return to the old session.
+    ("a failure keeps request.session", lambda c: c.changes_key_after("login")),
+    ("every login has a browser", lambda c: c.changes_key_after("login") and c.status != 200),
+    ("every login has a browser", lambda c: any(map(c.changes_key_after, ("end_all", "password"))) and c.status != 200),
+    # create_session writes to request.session, which has just ended.
+    ("the status names the cause", lambda c: {"end_all", "token_login"} <= set(c.done) and c.status == 400),
+]
+
+
+class Browsers:
+    def __init__(self, config: Config, starts: list[str]) -> None:
+        self.site = Site(config._replace(atomic=config.atomic and config.view != "coroutine"))  # Django rejects both
+        self.cookies, self.notes = [{}, {}, {}], map(str, count())
+        for cookies, user, steps in zip(self.cookies, ("ada", "ada", "bob"), starts):
+            self.site.run(cookies, user, steps.split(), "200", next(self.notes))
+        self.seen = [self.site.look(each) for each in self.cookies]
+
+    def request(self, browser: int, user: str, steps: Sequence[str], ending: Ending, first: str | None) -> None:
+        """Sends a request. ``first`` is an event before it."""
+        if first == "frontend":
+            self.use_frontend(browser, user)
+        elif first:
+            self.toggle_active(first.split()[1])
+        if not self.site.is_active(user):
+            steps = [step for step in steps if step not in ("login", "token_login", "password")]
+        if not self.site.config.save_always:
+            steps = [step for step in steps if step != "nested_write"]
+        case = Case(self.site, self.cookies[browser], self.seen[browser], user, steps, ending, next(self.notes))
+        broken = list(case.broken_rules())
+        self.seen[browser] = case.after
+        for other in {0, 1, 2} - {browser}:
+            before, shown = self.seen[other], self.site.in_frontend(self.cookies[other])
+            self.seen[other] = after = self.site.look(self.cookies[other])
+            if any(new not in case.allowed_elsewhere(old) for old, new in zip(before, after)):
+                broken.append("other browsers are logged out only on request")
+            if case.config.shared and shown != after.token and not case.is_outage:
+                broken.append("the frontend agrees with Django")
+        if self.end_strays() and not case.is_outage:
+            broken.append("every login has a browser")
+        self.judge(case, [rule for rule in broken if not any(rule == name and fits(case) for name, fits in KNOWN)])
+
+    def judge(self, case: Case, broken: list[str]) -> None:
+        request = f"{case.steps} for {case.user}, ending {case.ending!r}, status {case.status}"
+        assert not broken, f"{broken}\n{case.config}\n{request}\nbefore: {case.before}\nafter:  {case.after}"
+
+    def use_frontend(self, browser: int, user: str) -> None:
+        """Logs out in the frontend, and logs in again if the user may."""
+        if self.site.config.shared:
+            cookies, token = self.cookies[browser], Data()
+            SessionService.invalidate_session(cookies.pop("holdfast", None))
+            if self.site.is_active(user):
+                cookies["holdfast"], token = frontend_login(self.site.users[user].pk).token, Data(user)
+            self.seen[browser] = self.seen[browser]._replace(token=token)
+
+    def toggle_active(self, user: str) -> None:
+        self.site.set_active(user, not self.site.is_active(user))
+        if self.site.config.shared:
+            self.seen = [each._replace(token=Data()) if each.token.user == user else each for each in self.seen]
+        assert [self.site.look(each) for each in self.cookies] == self.seen, "a deactivation ends only shared sessions"
+
+    def end_strays(self) -> int:
+        """Ends the logins that no browser has, and returns their number. They count toward the session limit."""
+        held = " ".join(each.get("holdfast", "") + hashed(each.get("sessionid", "")) for each in self.cookies)
+        live = [each for user in self.site.users.values() for each in SessionService.get_active_sessions(user)]
+        return sum(SessionService.invalidate_session(each) for each in live if (each.item_key or each.id) not in held)
+
+    def close(self) -> None:
+        self.site.close()
+        Session.objects.all().delete()
+
+
+def play(seed: int) -> None:
+    dice = random.Random(seed)
+    engine, view = dice.choice(["linked", "unlinked", "db"]), dice.choice(["plain", "rest", "coroutine"])
+    config = Config(engine, view, *dice.choices([False, True], k=3))
+    with closing(Browsers(config, dice.choices(STARTS, k=3))) as browsers:
+        for _ in range(6):
+            steps = dice.sample(STEPS, dice.choice([1, 2, 2, 3]))
+            first = dice.choice([None] * 5 + ["toggle ada", "toggle bob", "frontend"])
+            browsers.request(dice.randrange(3), dice.choice(["ada", "bob"]), steps, dice.choice(ENDINGS), first)
+
+
+@tag("current")
+@override_settings(ROOT_URLCONF="tests.steps")
+@mock.patch("django_holdfast.sessions.LATE", -60)  # as if a browser's requests were more than five seconds apart
+@mock.patch("django_holdfast.client.repeated.LATE", -60)
+class ModelTests(TransactionTestCase):
+    def test_random_requests(self) -> None:
+        cluster = Cluster("--max-sessions-per-user", "7", "--max-sessions-action", "reject", size=1)
+        self.addCleanup(cluster.stop)
+        logging.disable()
+        self.addCleanup(logging.disable, logging.NOTSET)
+        with override_settings(HOLDFAST={"ADDRESSES": cluster.addresses, "KEY": cluster.key}):
+            for seed in range(*map(int, os.environ.get("HOLDFAST_TEST_SEEDS", "0:150").split(":"))):
+                with self.subTest(seed=seed):
+                    play(seed)
