@@ -117,7 +117,7 @@ class Printing(Transport):
 
 sentry_sdk.init(
     "http://key@127.0.0.1:9/1", transport=Printing, send_default_pii=True,
-    traces_sample_rate=int("before_send_transaction" in sentry_sdk.consts.DEFAULT_OPTIONS),  # since 1.13
+    traces_sample_rate=int("before_send_transaction" in sentry_sdk.consts.DEFAULT_OPTIONS),  # since 1.14
     integrations=[DjangoIntegration()], auto_enabling_integrations=False,
     before_send=lambda event, _: {**event, "logger": "the site's own hook"},
 )
@@ -167,6 +167,13 @@ class ReportTests(SharedTestCase):
         env, directory = {**os.environ, "DJANGO_SETTINGS_MODULE": "tests.settings"}, Path(__file__).parents[1]
         events = subprocess.check_output([sys.executable, "-c", SENTRY], input=given, cwd=directory, env=env, text=True)
         self.assert_hides_only_secrets(events, CURSOR, "the site's own hook")
+
+    def test_sentrys_streamed_spans(self) -> None:
+        sentry, options = mock.Mock(), {"before_send_span": None}  # the installed Sentry may be too old for them
+        sentry.get_client().options = options
+        with mock.patch.dict(sys.modules, {"sentry_sdk": sentry, "sentry_sdk.scope": sentry}):
+            self.client.get("/missing/")
+        self.assertEqual(options["before_send_span"]({"cookie": self.own.token}, {}), {"cookie": "[Filtered]"})
 
     def test_django_may_drop_a_method(self) -> None:
         guards._wrap(Name, "missing", AssertionError)

@@ -17,7 +17,7 @@ SHORTEST = 16  # a shorter value from a browser could match ordinary text
 # The credentials of the current request that have no prefix, such as the key of a framework's session.
 other_secrets: ContextVar[tuple[str, ...]] = ContextVar("other_secrets", default=())
 
-_SECRET = re.compile(r"hf[skopr]_[\w.-]{20,}|whsec_[\w+/=]{20,}|(eyJ[\w.-]{20,})", re.ASCII)
+_SECRET = re.compile(r"hf[ko]_[\w.+/-]{20,}|hf[spr]_[\w.-]{20,}|whsec_[\w+/=]{20,}|(eyJ[\w.-]{20,})", re.ASCII)
 _sentry_module: Any = None
 
 
@@ -48,16 +48,19 @@ def watch_sentry() -> None:
         with suppress(AttributeError):  # another thread is still importing it, or Sentry has changed
             module.add_global_event_processor(_prepare_client)  # type: ignore[union-attr]
             _sentry_module = module
+    if module:
+        _prepare_client(None, None)  # streamed spans pass no event processor
 
 
 def _prepare_client(event: Any, _: Any) -> Any:
     """Extends the client's ``before_send``. This processor can't hide the values, because cookies are added later."""
     sentry = sys.modules["sentry_sdk"]
     with suppress(AttributeError):
-        options = (sentry.get_client() if hasattr(sentry, "get_client") else sentry.Hub.current.client).options
-        for name in ("before_send", "before_send_transaction"):
-            if not isinstance(options.get(name), _BeforeSend):
-                options[name] = _BeforeSend(options.get(name))
+        client = sentry.get_client() if hasattr(sentry, "get_client") else sentry.Hub.current.client
+        options = client.options if client.transport else {}  # before ``init``, they're Sentry's shared defaults
+        for name in ("before_send", "before_send_transaction", "before_send_span"):
+            if name in options and not isinstance(options[name], _BeforeSend):
+                options[name] = _BeforeSend(options[name] or (options.get("_experiments") or {}).get(name))
     return event
 
 
