@@ -8,7 +8,7 @@ from importlib import import_module
 from textwrap import dedent
 from typing import Any, Iterator, Optional
 
-from django.apps import AppConfig
+from django.apps import AppConfig, apps
 from django.conf import settings
 from django.contrib.auth import get_user_model
 from django.contrib.auth.signals import user_logged_in, user_logged_out
@@ -68,7 +68,31 @@ def check_settings(**_):
     if field and not _is_unique(field):
         text = f"HOLDFAST: USER_ID_FIELD: {field} isn't unique, and users with the same value can't use token sessions"
         warnings.append(Warning(text, hint="Add unique=True or a UniqueConstraint.", id="holdfast.W002"))
+    if _uses_sessions() and _has_users_per_tenant():
+        text = "each tenant has its own user table, so with Holdfast, one tenant's cookie can log in as another's user"
+        hint = "Use Django's database engine and middleware, and no token sessions."
+        warnings.append(Warning(text, hint=hint, id="holdfast.W003"))
     return warnings
+
+
+def _uses_sessions() -> bool:
+    """Reports whether the site uses more than Holdfast's cache."""
+    store = _session_store()
+    return (
+        any(issubclass(each, SessionStore) for each in (store, getattr(store, "second", None)) if each)
+        or _position("django_holdfast.middleware.SessionMiddleware") is not None
+        or "django_holdfast." in str(getattr(settings, "REST_FRAMEWORK", ""))
+    )
+
+
+def _has_users_per_tenant() -> bool:
+    """Reports whether django-tenants, or a package with the same settings, creates the user table in each schema."""
+    names = list(getattr(settings, "TENANT_APPS", ()))
+    if getattr(settings, "HAS_MULTI_TYPE_TENANTS", False):
+        public = getattr(settings, "PUBLIC_SCHEMA_NAME", "public")
+        names = [name for kind, each in settings.TENANT_TYPES.items() if kind != public for name in each["APPS"]]
+    app = apps.app_configs.get(settings.AUTH_USER_MODEL.partition(".")[0])
+    return app is not None and (app.name in names or f"{type(app).__module__}.{type(app).__name__}" in names)
 
 
 def _is_unique(field: Any) -> bool:

@@ -83,3 +83,19 @@ class CheckTests(SimpleTestCase):
         shadowing = {**settings.HOLDFAST, "SHADOW": [DATABASE, "django_holdfast.sessions"]}
         self.assertIn("SHADOW has no effect", warnings(HOLDFAST=shadowing))
         self.assertEqual(warnings(HOLDFAST=shadowing, SESSION_ENGINE="django_holdfast.shadow"), "")
+
+
+class TenantTableTests(SimpleTestCase):
+    def test_only_a_user_table_per_tenant_gets_a_warning(self) -> None:
+        users, types = ["django.contrib.auth"], {"HAS_MULTI_TYPE_TENANTS": True}
+        for changes, warns in (
+            ({"TENANT_APPS": users}, True),
+            ({"TENANT_APPS": ["django.contrib.auth.apps.AuthConfig"], "MIDDLEWARE": []}, True),
+            ({"TENANT_APPS": users, "SESSION_ENGINE": DATABASE}, True),
+            ({"TENANT_APPS": users, "SESSION_ENGINE": DATABASE, "MIDDLEWARE": []}, False),
+            ({"TENANT_APPS": ["orders"], "SHARED_APPS": users}, False),
+            ({**types, "TENANT_TYPES": {"public": {"APPS": users}, "shop": {"APPS": ["orders"]}}}, False),
+            ({**types, "TENANT_TYPES": {"public": {"APPS": users}, "shop": {"APPS": users}}}, True),
+        ):
+            with self.subTest(changes):
+                self.assertEqual("its own user table" in warnings(**changes), warns)
