@@ -10,9 +10,15 @@ from .addresses import address_of, client_headers
 from .conf import setting
 
 
+def _authorization(request: HttpRequest) -> str:
+    """Returns the header ``Authorization``, or "". A site's tests may send bytes or None."""
+    header = request.META.get("HTTP_AUTHORIZATION") or ""
+    return header.decode("latin-1") if isinstance(header, bytes) else header
+
+
 def token_of(request):
     """Returns the token of a request, or "", and whether it comes from a cookie."""
-    scheme, _, token = request.META.get("HTTP_AUTHORIZATION", "").partition(" ")
+    scheme, _, token = _authorization(request).partition(" ")
     if scheme.lower() == "session":
         return token.strip(), False
     acting = cookies.acting(request)

@@ -11,6 +11,7 @@ from django.contrib.sessions import middleware
 from django.contrib.sessions.exceptions import SessionInterrupted
 from django.core.handlers.exception import response_for_exception
 from django.core.signals import got_request_exception
+from django.db import DatabaseError, InterfaceError, connections
 from django.dispatch import receiver
 from django.http import HttpRequest, HttpResponse
 from django.utils.cache import patch_vary_headers
@@ -70,6 +71,18 @@ def find(request: HttpRequest) -> Tuple[Optional[UserSession], Optional[Unavaila
     return session, None
 
 
+def _find_ahead(request: HttpRequest) -> Tuple[Optional[UserSession], Optional[Exception]]:
+    """Like ``find``, for a view that may need no database. A stream would otherwise hold a connection until it ends."""
+    unused = [each for each in connections.all() if each.connection is None]
+    try:
+        return find(request)
+    except (DatabaseError, InterfaceError) as error:
+        return None, error
+    finally:
+        for each in unused:
+            each.close()
+
+
 HttpRequest.user_session = LazyUserSession()
 
 
@@ -97,7 +110,7 @@ class SessionMiddleware(middleware.SessionMiddleware):
         super().process_request(request)
         ending.begin_request()
         names = settings.SESSION_COOKIE_NAME, setting("IMPORTED_COOKIE")
-        in_header = request.META.get("HTTP_AUTHORIZATION", "").rpartition(" ")[2]
+        in_header = browser._authorization(request).rpartition(" ")[2]
         reports.other_secrets.set((in_header, *(request.COOKIES.get(name, "") for name in names)))
         request._holdfast_middleware = True
         request._holdfast_arrived = time.monotonic()
@@ -108,7 +121,7 @@ class SessionMiddleware(middleware.SessionMiddleware):
         # An asynchronous view cannot wait for the cluster when it reads request.user_session, so read the session now.
         if iscoroutinefunction(view) and "user_session" not in vars(request):
             was_used = guards.has_used_token(request)
-            request._holdfast_found = find(request)
+            request._holdfast_found = _find_ahead(request)
             if not was_used:  # the view may be public
                 vars(request).pop("_holdfast_used_token", None)
 
@@ -144,6 +157,8 @@ class SessionMiddleware(middleware.SessionMiddleware):
             response = self.process_exception(request, error)
         except SessionInterrupted as error:
             if not getattr(request.session, "renewed", False) and _may_have_changed(request.session):
+                if not hasattr(request, "_holdfast_cookie"):
+                    raise  # as Django does, unless the response must carry a token's cookie
                 response = response_for_exception(request, error)
         has_failed = response.status_code >= 500 or response.status_code == HTTPStatus.CONFLICT  # the session limit
         if has_failed and getattr(getattr(request, "session", None), "_has_only_moved", False):

@@ -375,9 +375,13 @@ def withhold_login(request: HttpRequest) -> None:
     if not new or not hasattr(request, "_holdfast_logged_in") or old and old.user_id == new.user_id:
         return
     del request._holdfast_cookie
+    if not browser.token_of(request)[0]:  # with a token, a double click may have received the same session
+        with suppress(HoldfastError):
+            end(new)  # it would count toward the session limit
     if old and old.user_id is None and old.data:
         body = {name: getattr(old, name) for name in ("user_id", "data", "tenant_id", "writable_keys", "remember")}
         body["absolute_timeout"] = calls.duration(old.absolute_expires_at - old.created_at)
+        body["idle_timeout"] = calls.duration(old.idle_expires_at and old.idle_expires_at - old.last_active_at)
         try:
             browser.give(request, create(None, body, browser.described(request)))
         except HoldfastError as error:
@@ -427,7 +431,7 @@ def follow_logout(request: Optional[HttpRequest], user: Any = None, **_: Any) ->
         # An inactive user's request has a token but no session.
         if session is not None or hasattr(request, "user_session") and browser.token_of(request)[0]:
             SessionService.invalidate_session(session, request=request)
-    except UnavailableError:
+    except HoldfastError:
         if not is_frontends:
             request.session.flush()  # the error keeps logout() from ending Django's own login
             raise

@@ -104,7 +104,8 @@ def find(key: str) -> Optional[Item]:
 def note_login(request: Optional[HttpRequest], **_: Any) -> None:
     """Receives ``user_logged_in``, and stores the time and the device of the login for the list of devices."""
     session = getattr(request, "session", None)
-    if isinstance(session, SessionStore) and session.accessed and USER_ID in session:
+    # create_session sends the signal too, but only Django's login() has modified the session.
+    if isinstance(session, SessionStore) and session._modified and USER_ID in session:
         agent = request.META.get("HTTP_USER_AGENT", "")[:512]
         device = {"name": None, "ip": address_of(request) or None, "user_agent": agent or None}
         session[LOGIN] = {"time": timezone.now().isoformat(), "device": device}

@@ -87,6 +87,8 @@ def may_authenticate(user: Any) -> bool:
     """Reports whether a user is active, or whether a backend such as AllowAllUsersModelBackend accepts them anyway."""
     if getattr(user, "is_active", True):
         return True
+    if is_rejected(user):  # a backend's get_user may skip that check, as in mozilla-django-oidc
+        return False
     # A session doesn't name its backend. So one that ignores is_active must not overrule one that checks it.
     return any(each.get_user(user.pk) for each in _backends("user_can_authenticate") or _backends("get_user"))
 

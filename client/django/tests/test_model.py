@@ -283,8 +283,8 @@ KNOWN = [
     # A failed login as another user logs the first one out.
     ("a failure keeps request.session", lambda c: c.switches("login", c.before.django)),
     ("a failure keeps the token session", lambda c: c.switches("token_login", c.before.token)),
-    # A 5xx withholds the cookie of a new session, but doesn't end the session.
-    ("every login has a browser", lambda c: "token_login" in c.done and c.status == 500),
+    # A 5xx withholds the cookie of a new session, but can't end it if a double click may have received it too.
+    ("every login has a browser", lambda c: "token_login" in c.done and c.status == 500 and "holdfast" in c.sent),
     # A guest's cookie replaces that of an inactive user, whose session continues.
     ("every login has a browser", lambda c: "token_write" in c.begun and c.is_barred(c.before.token)),
     ("a dropped token is logged out", lambda c: "token_write" in c.begun and c.is_barred(c.before.token)),
@@ -298,8 +298,6 @@ KNOWN = [
     ("a failure keeps request.session", lambda c: c.changes_key_after("login")),
     ("every login has a browser", lambda c: c.changes_key_after("login") and c.status != 200),
     ("every login has a browser", lambda c: any(map(c.changes_key_after, ("end_all", "password"))) and c.status != 200),
-    # create_session writes to request.session, which has just ended.
-    ("the status names the cause", lambda c: {"end_all", "token_login"} <= set(c.done) and c.status == 400),
 ]
 
 

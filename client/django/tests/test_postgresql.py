@@ -50,6 +50,6 @@ class PostgreSQLTests(SimpleTestCase):
             env["PYTHONPATH"] = directory
             command = [BIN / "python", "-m", "django", "test", "--settings", "on_postgresql"]
             command += ["tests.test_eagerimport.EagerImportTests", "tests.test_import.UserSessionTests"]
-            command += ["tests.test_costs", "tests.test_lockout.CommitTests"]
+            command += ["tests.test_costs", "tests.test_failures.AsyncViewTests", "tests.test_lockout.CommitTests"]
             done = subprocess.run(command, cwd=ROOT / "client/django", env=env, capture_output=True, check=False)
         self.assertEqual(done.returncode, 0, done.stderr.decode())

@@ -14,6 +14,7 @@ from django.contrib.auth import SESSION_KEY
 from django.contrib.sessions.backends.base import UpdateError
 from django.contrib.sessions.backends.db import SessionStore as DatabaseStore
 from django.contrib.sessions.exceptions import SessionInterrupted
+from django.core.handlers.exception import convert_exception_to_response
 from django.http import HttpRequest, HttpResponse
 from django.test import RequestFactory, SimpleTestCase, TestCase, override_settings
 
@@ -359,7 +360,7 @@ class SiteTests(TestCase):
 
         for path, status in (("/", 200), ("/?book", 400)):
             request = RequestFactory().get(path, HTTP_COOKIE=f"sessionid={begin(cart=[]).session_key}")
-            self.assertEqual(SessionMiddleware(view)(request).status_code, status)
+            self.assertEqual(convert_exception_to_response(SessionMiddleware(view))(request).status_code, status)
 
     def test_a_view_that_fails_after_a_key_change_keeps_the_login_as_it_was(self) -> None:
         self.client.raise_request_exception = False

@@ -55,6 +55,11 @@ def starting_over(request):
     return who(request)
 
 
+def only_here(request: HttpRequest) -> HttpResponse:
+    SessionService.invalidate_all_sessions(request.user, request=request)
+    return HttpResponse(SessionService.create_session(request.user, request=request).token)
+
+
 def failing(request: HttpRequest) -> HttpResponse:
     """Fails after changing the session's key, or after saving a login."""
     request.session.cycle_key()
@@ -127,6 +132,7 @@ urlpatterns = [
     path("async/public/", public_in_a_coroutine),
     path("renewing/", renewing),
     path("starting-over/", starting_over),
+    path("only-here/", only_here),
     path("failing/", failing),
     path("slow/", slow),
     path("login/", LoginView.as_view()),
