@@ -5,6 +5,7 @@ import logging
 from rest_framework import authentication, exceptions
 
 from . import browser, origins
+from ._state import state_of
 from .client import UnavailableError
 from .conf import setting
 from .services import SessionService
@@ -60,7 +61,7 @@ class SessionAuthentication(authentication.SessionAuthentication):
         try:
             if hasattr(request._request, "user_session"):
                 return browser.session_of(request)
-            request._request._holdfast_used_token = True
+            state_of(request).has_used_token = True
             return SessionService.validate_session(token, request=request) if token else None
         except UnavailableError as error:
             logger.error("the session store is unavailable: %s", error)

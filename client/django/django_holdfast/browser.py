@@ -6,6 +6,7 @@ from typing import Any
 from django.http import HttpRequest
 
 from . import cookies
+from ._state import state_of
 from .addresses import address_of, client_headers
 from .conf import setting
 
@@ -22,7 +23,7 @@ def token_of(request):
     if scheme.lower() == "session":
         return token.strip(), False
     acting = cookies.acting(request)
-    if acting and not hasattr(request, "_holdfast_stopped_acting"):
+    if acting and not state_of(request).has_stopped_acting:
         return acting, True
     token = next(iter(cookies.tokens(request)), None)
     if not token:
@@ -39,19 +40,19 @@ def is_acting(request: HttpRequest) -> bool:
 def stop_acting(request: HttpRequest) -> None:
     """Makes the rest of the request use the staff member's own cookie."""
     if is_acting(request):
-        request._holdfast_stopped_acting = True
-        request._holdfast_found = None
+        state_of(request).has_stopped_acting = True
+        state_of(request).found = None
         vars(request).pop("user_session", None)
 
 
 def has_fallen_back(request: HttpRequest) -> bool:
     """Reports whether the request has the staff member's session only because the impersonation has ended."""
-    return hasattr(request, "_holdfast_stopped_acting") and not hasattr(request, "_holdfast_logged_in")
+    return state_of(request).has_stopped_acting and not state_of(request).has_logged_in
 
 
 def shown_before_login(request):
     """Returns the token of a request, or "" if a session was already created during this request."""
-    return "" if getattr(request, "_holdfast_logged_in", False) else token_of(request)[0]
+    return "" if state_of(request).has_logged_in else token_of(request)[0]
 
 
 def cookie_name():
@@ -65,15 +66,15 @@ def session_of(request):
 
 def give(request, session):
     """Sets the cookie of a session in the response."""
-    request = plain(request)
-    request.user_session = session
-    if session is None or session.id != getattr(request, "_holdfast_late", None):
-        request._holdfast_cookie = session
+    state = state_of(request)
+    plain(request).user_session = session
+    if session is None or session.id != state.lent_id:
+        state.changes_cookie, state.cookie = True, session
 
 
 def lend(request: HttpRequest, session: Any) -> None:
     """Makes a session that of the request, without ever setting its cookie."""
-    plain(request)._holdfast_late = session.id
+    state_of(request).lent_id = session.id
     give(request, session)
 
 
@@ -89,9 +90,9 @@ def plain(request):
 
 def set_cookie(request, response):
     """Adds the cookie that :func:`give` or :func:`take_away` have requested."""
-    if not hasattr(request, "_holdfast_cookie"):
+    if not state_of(request).changes_cookie:
         return
-    session = request._holdfast_cookie
+    session = state_of(request).cookie
     # The session was created or refreshed just now, so ``last_active_at`` is the current time. The clock of this
     # machine is not used, because it may be wrong.
     age = session.absolute_expires_at - session.last_active_at if session else timedelta()

@@ -13,6 +13,7 @@ from django.middleware.cache import CacheMiddleware, UpdateCacheMiddleware
 from django.utils.cache import has_vary_header, patch_vary_headers
 from django.views.debug import ExceptionReporter
 
+from ._state import state_of
 from .client import reports
 
 TOKEN_HEADERS = ("Authorization", "Cookie")
@@ -29,7 +30,7 @@ def install() -> None:
 
 def has_used_token(request: Any) -> bool:
     """Reports whether a response may depend on the request's token."""
-    return not vars(getattr(request, "_request", request)).keys().isdisjoint({"user_session", "_holdfast_used_token"})
+    return state_of(request).has_used_token or "user_session" in vars(getattr(request, "_request", request))
 
 
 def _wrap(owner: type, name: str, guard: Callable[..., Any]) -> None:

@@ -14,16 +14,15 @@ from django.core.signals import got_request_exception
 from django.db import DatabaseError, InterfaceError, connections
 from django.dispatch import receiver
 from django.http import HttpRequest, HttpResponse
-from django.utils.cache import patch_vary_headers
 
-from . import browser, cookies, ending, guards
+from . import _responses, browser, ending
+from ._state import state_of
 from .client import HoldfastError, ImpersonatedError, SessionInvalidError, UnavailableError, reports
-from .client.cookies import NOT_CACHED, merged
 from .client.errors import is_rejection
 from .conf import setting
 from .models import UserSession
 from .requirements import IMPERSONATED, Refusal, respond
-from .services import SessionService, withhold_login
+from .services import SessionService
 
 try:
     from asgiref.sync import iscoroutinefunction
@@ -42,9 +41,9 @@ class LazyUserSession:
     def __get__(self, request: Optional[HttpRequest], _: Any = None) -> Any:
         if request is None:
             return self
-        if not getattr(request, "_holdfast_middleware", False):
+        if state_of(request).arrived is None:
             raise AttributeError("user_session needs django_holdfast.middleware.SessionMiddleware in MIDDLEWARE")
-        session, error = getattr(request, "_holdfast_found", None) or find(request)
+        session, error = state_of(request).found or find(request)
         if error is not None:
             raise error
         token, from_cookie = browser.token_of(request)
@@ -90,9 +89,9 @@ HttpRequest.user_session = LazyUserSession()
 def _note_outage(request: Optional[HttpRequest] = None, **_: Any) -> None:
     """Notes an UnavailableError of another middleware. Django calls ``process_exception`` only for errors of views."""
     error = sys.exc_info()[1]
-    if isinstance(error, UnavailableError) and getattr(request, "_holdfast_middleware", False):
+    if isinstance(error, UnavailableError) and request is not None and state_of(request).arrived is not None:
         # Django's error page may use the session. This empty one is never saved.
-        request._holdfast_outage, request.session = error, type(request.session)()
+        state_of(request).outage, request.session = error, type(request.session)()
 
 
 class SessionMiddleware(middleware.SessionMiddleware):
@@ -112,18 +111,17 @@ class SessionMiddleware(middleware.SessionMiddleware):
         names = settings.SESSION_COOKIE_NAME, setting("IMPORTED_COOKIE")
         in_header = browser._authorization(request).rpartition(" ")[2]
         reports.other_secrets.set((in_header, *(request.COOKIES.get(name, "") for name in names)))
-        request._holdfast_middleware = True
-        request._holdfast_arrived = time.monotonic()
+        state_of(request).arrived = time.monotonic()
         request.session.may_fail_to_save = True
 
     def process_view(self, request: HttpRequest, view: Callable[..., Any], *_: Any) -> None:
-        vars(request).pop("_holdfast_spared", None)  # the view's logout() also ends a middleware's new session
+        state = state_of(request)
+        state.survives_logout = False  # the view's logout() also ends a middleware's new session
         # An asynchronous view cannot wait for the cluster when it reads request.user_session, so read the session now.
         if iscoroutinefunction(view) and "user_session" not in vars(request):
-            was_used = guards.has_used_token(request)
-            request._holdfast_found = _find_ahead(request)
-            if not was_used:  # the view may be public
-                vars(request).pop("_holdfast_used_token", None)
+            was_used = state.has_used_token
+            state.found = _find_ahead(request)
+            state.has_used_token = was_used  # the view may be public
 
     def process_exception(self, request, exception):
         if isinstance(exception, UnavailableError):
@@ -144,7 +142,7 @@ class SessionMiddleware(middleware.SessionMiddleware):
         # no node can answer or the session has ended, ignore the error. If another request has changed the session's
         # key, set no cookie. An error response still gets a rotated token, because the old token no longer works.
         try:
-            outage = getattr(request, "_holdfast_outage", None)
+            outage = state_of(request).outage
             response = unavailable(outage) if outage else super().process_response(request, response)
         except UnavailableError as error:
             if request.session.modified or getattr(request.session, "_has_changed", False):
@@ -157,49 +155,16 @@ class SessionMiddleware(middleware.SessionMiddleware):
             response = self.process_exception(request, error)
         except SessionInterrupted as error:
             if not getattr(request.session, "renewed", False) and _may_have_changed(request.session):
-                if not hasattr(request, "_holdfast_cookie"):
+                if not state_of(request).changes_cookie:
                     raise  # as Django does, unless the response must carry a token's cookie
                 response = response_for_exception(request, error)
-        has_failed = response.status_code >= 500 or response.status_code == HTTPStatus.CONFLICT  # the session limit
-        if has_failed and getattr(getattr(request, "session", None), "_has_only_moved", False):
-            _send_key(request, response)
-        if getattr(getattr(request, "session", None), "_ended_with_old_id", False):
-            response.cookies.pop(settings.SESSION_COOKIE_NAME, None)  # a deletion could undo a concurrent login
-        if settings.SESSION_COOKIE_NAME in response.cookies:
-            # Django before 5.2.14 omits ``Vary: Cookie`` with SESSION_SAVE_EVERY_REQUEST. A cache could then send the
-            # cookie to other users.
-            patch_vary_headers(response, ("Cookie",))
-        if response.status_code >= 500:
-            withhold_login(request)
-        # If the request's session has ended, its cookie is not deleted. The browser may have logged in again
-        # concurrently, and this response, if it arrived last, would delete the new cookie.
-        browser.set_cookie(request, response)
-        cookies.partition(response)
-        if response.cookies.keys() & {settings.SESSION_COOKIE_NAME, browser.cookie_name(), cookies.acting_name()}:
-            response["Cache-Control"] = merged([response.get("Cache-Control", "")], NOT_CACHED)
-        if guards.has_used_token(request):
-            patch_vary_headers(response, guards.TOKEN_HEADERS)
+        _responses.finish(request, response)
         return response
 
 
 def _may_have_changed(session: Any) -> bool:
     """Reports whether a failed save may lose data. Other engines can't tell whether a nested value has changed."""
     return session.modified or getattr(session, "_has_changed", True)
-
-
-def _send_key(request: HttpRequest, response: HttpResponse) -> None:
-    """Sets the session's cookie after an error. Django doesn't, because a rollback restores its old key."""
-    session = request.session
-    response.set_cookie(
-        settings.SESSION_COOKIE_NAME,
-        session.session_key,
-        max_age=None if session.get_expire_at_browser_close() else session.get_expiry_age(),
-        domain=settings.SESSION_COOKIE_DOMAIN,
-        path=settings.SESSION_COOKIE_PATH,
-        secure=settings.SESSION_COOKIE_SECURE,
-        httponly=settings.SESSION_COOKIE_HTTPONLY,
-        samesite=settings.SESSION_COOKIE_SAMESITE,
-    )
 
 
 def refused(error: HoldfastError) -> bool:

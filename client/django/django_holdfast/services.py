@@ -30,6 +30,7 @@ from django.utils import timezone
 from django.utils.dateparse import parse_datetime
 
 from . import browser, calls, cookies, ending, imported, passwords, sessions, stepup, users
+from ._state import state_of
 from .apierrors import api_error
 from .client import HoldfastError, NotFoundError, SessionInvalidError, UnavailableError, creating, provider
 from .client.pasted import pasted_id, pasted_key
@@ -88,7 +89,7 @@ class SessionService:
         session, the result has a new token. A public id is rejected, because it does not prove who the client is.
         """
         if request is not None:
-            browser.plain(request)._holdfast_used_token = True  # keeps caches from sharing the response
+            state_of(request).has_used_token = True  # keeps caches from sharing the response
         if setting("IMPORTED_COOKIE") and token and not TOKEN.fullmatch(token):
             try:
                 token = imported.exchange(token, begin_imported, SessionService.invalidate_session)
@@ -324,14 +325,14 @@ def begin(
         body["tenant_id"] = calls.tenant(body["tenant_id"])
     if request is None:
         return create(user, body, {})
-    headers, plain = browser.described(request), browser.plain(request)
+    headers, plain, state = browser.described(request), browser.plain(request), state_of(request)
     origin = other_site(plain)
     if origin is not None:
         logger.warning("a login from a page of %s got no cookie: its origin is not in CSRF_TRUSTED_ORIGINS", origin)
         return create(user, body, headers)
     browser.stop_acting(plain)  # the login replaces the staff member's own session, and the impersonation ends with it
     shown = browser.shown_before_login(plain)
-    if user is None and was_replaced(shown, getattr(plain, "_holdfast_arrived", None)):
+    if user is None and was_replaced(shown, state.arrived):
         session = create(user, body, headers)
         browser.lend(request, session)
         return session
@@ -343,10 +344,10 @@ def begin(
         )
     else:
         session = replace(user, body, headers, request)
-    plain._holdfast_spared = True  # a logout() later in this view must not end the new session
+    state.survives_logout = True  # a logout() later in this view must not end the new session
     session.remember = body.get("remember")  # an old cluster doesn't store it
     browser.give(request, session)
-    plain._holdfast_logged_in = True
+    state.has_logged_in = True
     if user is not None or "CSRF_COOKIE" not in plain.META:  # a guest's open forms stay valid
         rotate_token(plain)  # gives the browser a new CSRF token, as Django's own login does
     return session
@@ -356,7 +357,7 @@ def replace(user: Any, body: Dict[str, Any], headers: Dict[str, Any], request: H
     """Creates a session, and ends the browser's old one."""
     old, shown = browser.session_of(request), browser.shown_before_login(request)
     if shown:
-        browser.plain(request)._holdfast_replaced = old
+        state_of(request).replaced = old
     if old is not None and old.user_id in (None, body["user_id"]):
         headers = {**headers, "Holdfast-Session": old.token}
     elif old is not None:  # create() cannot replace the session of another user, so end that session first
@@ -364,28 +365,6 @@ def replace(user: Any, body: Dict[str, Any], headers: Dict[str, Any], request: H
     elif user is not None and TOKEN.fullmatch(shown) and SessionService.get_session(shown):
         end_barred(request)
     return create(user, body, headers)
-
-
-def withhold_login(request: HttpRequest) -> None:
-    """Keeps a failed request from logging its browser in, as Django does: the view's transaction may have rolled back.
-
-    The old token no longer works. So a user who was already logged in gets the new one, and a guest gets their data back.
-    """
-    new, old = getattr(request, "_holdfast_cookie", None), getattr(request, "_holdfast_replaced", None)
-    if not new or not hasattr(request, "_holdfast_logged_in") or old and old.user_id == new.user_id:
-        return
-    del request._holdfast_cookie
-    if not browser.token_of(request)[0]:  # with a token, a double click may have received the same session
-        with suppress(HoldfastError):
-            end(new)  # it would count toward the session limit
-    if old and old.user_id is None and old.data:
-        body = {name: getattr(old, name) for name in ("user_id", "data", "tenant_id", "writable_keys", "remember")}
-        body["absolute_timeout"] = calls.duration(old.absolute_expires_at - old.created_at)
-        body["idle_timeout"] = calls.duration(old.idle_expires_at and old.idle_expires_at - old.last_active_at)
-        try:
-            browser.give(request, create(None, body, browser.described(request)))
-        except HoldfastError as error:
-            logger.warning("a guest's data was lost after a failed login: %s", error)
 
 
 def create(user: Any, body: Dict[str, Any], headers: Dict[str, Any]) -> UserSession:
@@ -420,7 +399,7 @@ def follow_logout(request: Optional[HttpRequest], user: Any = None, **_: Any) ->
     """Receives ``user_logged_out``, and ends the request's token session. A frontend's session ends only if it has
     authenticated the request, or if Django rejects its user. A guest's session ends only if somebody was logged in.
     """
-    if hasattr(request, "_holdfast_spared"):  # a view may exchange Django's login for a token session
+    if request is None or state_of(request).survives_logout:  # a view may exchange Django's login for a token session
         return
     has_authenticated = isinstance(getattr(request, "auth", None), UserSession)
     is_frontends = not has_authenticated and setting("SHARED_SESSIONS")
@@ -559,3 +538,9 @@ def renewed(session, fresh):
 
 def duration(time):
     return calls.duration(time)
+
+
+def withhold_login(request: HttpRequest) -> None:
+    from . import _responses  # imports this module
+
+    _responses.withhold_login(request)

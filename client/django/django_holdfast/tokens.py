@@ -23,6 +23,7 @@ from django.core.exceptions import ImproperlyConfigured
 from django.core.signals import setting_changed
 from django.http import HttpRequest, HttpResponse
 
+from ._state import state_of
 from .browser import _authorization
 from .client import HoldfastError, UnavailableError
 from .client.errors import refusal
@@ -189,7 +190,7 @@ setting_changed.connect(_forget)
 
 def bearer(request: HttpRequest) -> str:
     """Returns the token in the header ``Authorization: Bearer …``, or ""."""
-    getattr(request, "_request", request)._holdfast_used_token = True  # for the page cache: see ``guards``
+    state_of(request).has_used_token = True  # for the page cache: see ``guards``
     scheme, _, token = _authorization(request).partition(" ")
     return token.strip() if scheme.lower() == "bearer" else ""
 

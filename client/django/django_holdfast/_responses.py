@@ -1,0 +1,89 @@
+"""Decides which cookies a response gets, after Django's middleware has saved ``request.session`` or failed to."""
+
+from __future__ import annotations
+
+import logging
+from contextlib import suppress
+from http import HTTPStatus
+
+from django.conf import settings
+from django.http import HttpRequest, HttpResponse
+from django.utils.cache import patch_vary_headers
+
+from . import browser, calls, cookies, guards, services
+from ._state import state_of
+from .client import HoldfastError
+from .client.cookies import NOT_CACHED, merged
+from .models import UserSession
+
+logger = logging.getLogger("django_holdfast")
+
+
+def finish(request: HttpRequest, response: HttpResponse) -> None:
+    """Sets the cookies of both sessions, and the headers that keep them out of caches."""
+    _decide_key(request, response)
+    if response.status_code >= 500:
+        withhold_login(request)
+    # A session that has ended elsewhere keeps its cookie, because a deletion could undo a concurrent login.
+    browser.set_cookie(request, response)
+    cookies.partition(response)
+    if settings.SESSION_COOKIE_NAME in response.cookies:
+        # Django before 5.2.14 omits ``Vary: Cookie`` with SESSION_SAVE_EVERY_REQUEST. A cache could then send the
+        # cookie to other users.
+        patch_vary_headers(response, ("Cookie",))
+    if response.cookies.keys() & {settings.SESSION_COOKIE_NAME, browser.cookie_name(), cookies.acting_name()}:
+        response["Cache-Control"] = merged([response.get("Cache-Control", "")], NOT_CACHED)
+    if guards.has_used_token(request):
+        patch_vary_headers(response, guards.TOKEN_HEADERS)
+
+
+def _decide_key(request: HttpRequest, response: HttpResponse) -> None:
+    """Corrects Django's decision about the cookie of ``request.session``."""
+    session = getattr(request, "session", None)
+    has_failed = response.status_code >= 500 or response.status_code == HTTPStatus.CONFLICT  # the session limit
+    if getattr(session, "_ended_with_old_id", False):
+        response.cookies.pop(settings.SESSION_COOKIE_NAME, None)  # a deletion could undo a concurrent login
+    elif has_failed and getattr(session, "_has_only_moved", False):
+        _send_key(request, response)
+
+
+def withhold_login(request: HttpRequest) -> None:
+    """Keeps a failed request from logging its browser in, as Django does: the view's transaction may have rolled back.
+
+    The old token no longer works. So a user who was logged in gets the new one, and a guest gets their data back.
+    """
+    state = state_of(request)
+    old, new = state.replaced, state.cookie
+    if not new or not state.has_logged_in or old and old.user_id == new.user_id:
+        return
+    state.changes_cookie, state.cookie = False, None
+    if not browser.token_of(request)[0]:  # with a token, a double click may have received the same session
+        with suppress(HoldfastError):
+            services.end(new)  # it would count toward the session limit
+    if old and old.user_id is None and old.data:
+        _restore_guest(request, old)
+
+
+def _restore_guest(request: HttpRequest, old: UserSession) -> None:
+    body = {name: getattr(old, name) for name in ("user_id", "data", "tenant_id", "writable_keys", "remember")}
+    body["absolute_timeout"] = calls.duration(old.absolute_expires_at - old.created_at)
+    body["idle_timeout"] = calls.duration(old.idle_expires_at and old.idle_expires_at - old.last_active_at)
+    try:
+        browser.give(request, services.create(None, body, browser.described(request)))
+    except HoldfastError as error:
+        logger.warning("a guest's data was lost after a failed login: %s", error)
+
+
+def _send_key(request: HttpRequest, response: HttpResponse) -> None:
+    """Sets the session's cookie after an error. Django doesn't, because a rollback restores its old key."""
+    session = request.session
+    response.set_cookie(
+        settings.SESSION_COOKIE_NAME,
+        session.session_key,
+        max_age=None if session.get_expire_at_browser_close() else session.get_expiry_age(),
+        domain=settings.SESSION_COOKIE_DOMAIN,
+        path=settings.SESSION_COOKIE_PATH,
+        secure=settings.SESSION_COOKIE_SECURE,
+        httponly=settings.SESSION_COOKIE_HTTPONLY,
+        samesite=settings.SESSION_COOKIE_SAMESITE,
+    )
