@@ -20,6 +20,7 @@ class RequestState:
     # The token that the request has sent.
     found: tuple[UserSession | None, Exception | None] | None = None  # read early for an asynchronous view
     has_used_token: bool = False  # whether caches must not share the response
+    needs_user: bool = False  # whether REST framework loads the user anyway
     has_stopped_acting: bool = False  # whether the cookie of an impersonation is ignored
 
     # The session that the request has created.

@@ -35,6 +35,7 @@ class SessionAuthentication(authentication.SessionAuthentication):
 
     def authenticate(self, request):
         token, from_cookie = browser.token_of(request)
+        state_of(request).needs_user = True
         session = self.get_session(request, token)
         if not token:
             return None

@@ -101,7 +101,7 @@ class SessionService:
         if isinstance(token, str) and not TOKEN.fullmatch(token):
             return None
         session = read(token, {} if request is None else browser.described(request))
-        if session is None or is_barred(session):
+        if session is None or is_barred(session, needs_user=request is not None and state_of(request).needs_user):
             return None
         if passwords.unchanged(session):
             return session
@@ -281,13 +281,14 @@ class SessionService:
             return None
 
 
-def is_barred(session: UserSession) -> bool:
+def is_barred(session: UserSession, *, needs_user: bool = False) -> bool:
     """Reports whether Django would reject its own session for this user, who is inactive, suspended, or deleted."""
     if session.user_id is None:
         return False
     is_own = passwords.has_user_here(session)
     try:
-        with nullcontext() if is_own else users.savepoint():
+        # Only a site that never loads this user may lack the table, and must then keep its transaction.
+        with nullcontext() if is_own or needs_user else users.savepoint():
             user = session.user
     except (ImproperlyConfigured, LookupError):  # a site without users, or without a database
         return False

@@ -27,7 +27,7 @@ COSTS = [
     ("/async/token/", "create_session", 1, 1, 1),
     ("/async/token/", "frontend", 1, 1, 3),
     ("/api/me/", "create_session", 1, 1, 1),
-    ("/api/me/", "frontend", 1, 1, 3),
+    ("/api/me/", "frontend", 1, 1, 1),
 ]
 
 
