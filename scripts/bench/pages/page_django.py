@@ -1,4 +1,4 @@
-"""Django with its own session middleware. Only the engine differs between the stores."""
+"""Django with each store's engine. Holdfast also has its middleware, as in the guide, because Django's own adds a read to each save."""
 
 import os
 
@@ -23,7 +23,7 @@ settings.configure(
     ALLOWED_HOSTS=["*"],
     ROOT_URLCONF=__name__,
     INSTALLED_APPS=["django.contrib.auth", "django.contrib.contenttypes", "django.contrib.sessions"],
-    MIDDLEWARE=["django.contrib.sessions.middleware.SessionMiddleware"],
+    MIDDLEWARE=[("django_holdfast" if os.environ["STORE"] == "holdfast" else "django.contrib.sessions") + ".middleware.SessionMiddleware"],
     **STORES[os.environ["STORE"]],
 )
 
