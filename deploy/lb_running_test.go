@@ -31,14 +31,18 @@ import (
 // These tests run the load balancers with the files in lb. Only the addresses are replaced.
 
 // runBalancer runs a load balancer in front of three nodes and returns its address. It waits until the load balancer uses
-// every node.
-func runBalancer(t *testing.T, name string, nodes []string) (addr string) {
+// every node. "edits" are pairs of a text in the samples and its replacement.
+func runBalancer(t *testing.T, name string, nodes []string, edits ...string) (addr string) {
 	t.Helper()
 	needed.Program(t, name)
-	dir := t.TempDir()
+	dir, samples := t.TempDir(), t.TempDir()
+	for _, file := range must.Get(os.ReadDir("lb"))(t) {
+		text := strings.NewReplacer(edits...).Replace(read(t, "lb/"+file.Name()))
+		must.Do(t, os.WriteFile(filepath.Join(samples, file.Name()), []byte(text), 0o600))
+	}
 	var children harness.Children
 	t.Cleanup(children.KillAll)
-	addr = must.Get(harness.StartBalancer(&children, name, "lb", dir, nodes))(t)
+	addr = must.Get(harness.StartBalancer(&children, name, samples, dir, nodes))(t)
 	must.Do(t, harness.AwaitUse(t.Context(), addr, "n1", "n2", "n3"))
 	if name == "apache2" && runtime.GOOS == "linux" {
 		unlinkSharedMemory(t, filepath.Join(dir, "pid"))
@@ -81,7 +85,7 @@ type fakeNodes struct {
 	checks    atomic.Int64    // the number of health checks that have ended
 }
 
-func startFakeNodes(t *testing.T, balancer string) *fakeNodes {
+func startFakeNodes(t *testing.T, balancer string, edits ...string) *fakeNodes {
 	t.Helper()
 	f := &fakeNodes{frozen: make(chan string, 16)}
 	var addrs []string
@@ -100,7 +104,7 @@ func startFakeNodes(t *testing.T, balancer string) *fakeNodes {
 		t.Cleanup(server.Close)
 		addrs = append(addrs, strings.TrimPrefix(server.URL, "http://"))
 	}
-	f.balancer = runBalancer(t, balancer, addrs)
+	f.balancer = runBalancer(t, balancer, addrs, edits...)
 	return f
 }
 
@@ -126,7 +130,7 @@ func (f *fakeNodes) serve(w http.ResponseWriter, r *http.Request) {
 		if slices.Contains(r.URL.Query()["reject"], w.Header().Get("Holdfast-Node")) {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
-	case r.URL.Path == "/events/":
+	case strings.HasSuffix(r.URL.Path, "/events/"):
 		_, _ = io.WriteString(w, "data: 1\n")
 		_ = http.NewResponseController(w).Flush()
 		<-r.Context().Done()
@@ -246,6 +250,37 @@ func (f *fakeNodes) checkTimeouts(t *testing.T) {
 		if took := time.Since(began); status != http.StatusOK || len(seen) != test.attempts || took >= 20*time.Second { // the long timeout
 			t.Errorf("%s %s: status %d after %d attempts and %v", test.method, test.path, status, len(seen), took)
 		}
+	}
+}
+
+func TestBalancer_CapsOnlyTheStreamsOfBrowsers(t *testing.T) {
+	const stream, most = "/api/sessions/current/events/", 3
+	for _, name := range balancers {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := startFakeNodes(t, name, "gt 6000", "gt 3", "streams 250", "streams 3", "count 2000", "count 1", "max=4", "max=1")
+			open := func(method, path string) *http.Response {
+				response := must.Get(send(t, f.balancer, method, path, ""))(t)
+				t.Cleanup(func() { response.Body.Close() })
+				return response
+			}
+			for i := range most {
+				if got := open("GET", stream); got.StatusCode != http.StatusOK {
+					t.Fatalf("stream %d: %s", i+1, got.Status)
+				}
+			}
+			// With another code, the JavaScript client would keep retrying, and the browser wouldn't poll.
+			got := open("GET", stream)
+			isProblem := got.StatusCode == http.StatusServiceUnavailable && got.Header.Get("Content-Type") == "application/problem+json"
+			if !isProblem || !strings.HasPrefix(string(must.Get(io.ReadAll(got.Body))(t)), `{"code":"overloaded"`) {
+				t.Errorf("one more stream: %s, %v", got.Status, got.Header)
+			}
+			for path, method := range map[string]string{"/api/events/": "GET", "/api/sessions/create/": "POST", "/api/sessions/current/": "DELETE"} {
+				if got := open(method, path); got.StatusCode != http.StatusOK {
+					t.Errorf("%s %s: %s", method, path, got.Status)
+				}
+			}
+		})
 	}
 }
 
