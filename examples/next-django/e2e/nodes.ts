@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
-import { vi } from "vitest";
+import { expect, vi } from "vitest";
 import { holdfast } from "../../next-shop/launcher.mjs";
 import { run } from "../start.mjs";
 import { place, processes } from "./stack";
@@ -67,3 +67,21 @@ export const makeLeader = ({ address, n }: Node): Promise<void> =>
     },
     { timeout: 60_000, interval: 500 },
   );
+
+/** Returns the number of calls for sessions, including open streams, once it has stopped rising. */
+async function settledCalls(before?: number): Promise<number> {
+  const metrics = await Promise.all(nodes.map(async ({ address }) => (await fetch(`http://${address}/metrics`)).text()));
+  const counters = metrics.join("").matchAll(/^holdfast_http_(?:requests_total.*route="\/api\/sessions\/.*|event_streams) (\d+)$/gm);
+  const calls = [...counters].reduce((sum, [, count]) => sum + Number(count), 0);
+  return calls === before ? calls : pause(1500).then(() => settledCalls(calls));
+}
+
+/** Counts the calls that an action causes. It omits Django's read of a password hash, which happens once a minute. */
+export async function callsFor(act: () => Promise<unknown>): Promise<number> {
+  const before = await settledCalls();
+  await act();
+  const calls = (await settledCalls()) - before;
+  console.log(`${calls} calls`);
+  expect(calls).toBeGreaterThan(0);
+  return calls;
+}

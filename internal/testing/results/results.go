@@ -54,6 +54,8 @@ type Page struct {
 	AppCPU      float64 `json:"app_cpu_us"`
 	Ratio       float64 `json:"app_cpu_ratio"` // to the same page with Redis
 	StoreCPU    float64 `json:"store_cpu_us"`
+	BackendCPU  float64 `json:"backend_cpu_us,omitempty"` // of Django behind Next.js
+	Calls       float64 `json:"calls,omitempty"`          // to the nodes
 }
 
 // Bench holds the results of `make bench`.
