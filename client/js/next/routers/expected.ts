@@ -48,6 +48,11 @@ export const limits: Limit[] = [
     faults: ["wrong page"],
     reason: "The reload after `signOut` ends a handler that awaits anything else before it navigates.",
   },
+  {
+    cells: /^firefox .* fragment\+login elsewhere$/,
+    faults: ["wrong page"],
+    reason: "After a failed refresh, Next.js only scrolls to the fragment, and Firefox doesn't report that.",
+  },
 ];
 
 /** Add a cell only after it has passed with `--rounds=10` on a busy machine. */

@@ -12,7 +12,7 @@ interface Seen {
   place: string;
   page: string | undefined;
   shown: string[];
-  /** Includes the hidden pages of Cache Components, and a module's cache. */
+  /** Includes the hidden pages of Cache Components, and a module's cache. It's empty for a blank page. */
   everything: string;
 }
 
@@ -25,7 +25,7 @@ function look(): Seen {
     place: location.pathname.split("/").pop() + location.hash,
     page: outputs.at(-1)?.name,
     shown: [...outputs, ...document.querySelectorAll("#hook")].map((each) => each.textContent),
-    everything: [...texts, ...typed, Reflect.get(window, "cached")].join(),
+    everything: document.body.checkVisibility() ? [...texts, ...typed, Reflect.get(window, "cached")].join() : "",
   };
 }
 
@@ -85,7 +85,7 @@ export async function play(cell: Sequence, { router, browser, gateway, holdfast 
       [looks, good] = gateway.quiet < 200 ? [0, 0] : [looks + 1, faults.length ? 0 : good + 1];
       if (gateway.renders > mostRenders) return ["too many renders"];
       if (good > (mayReloadLate ? 7 : 1)) return [];
-      if (looks > (cell.downloads || cell.logsInElsewhere ? 45 : 15)) return gateway.log.push(JSON.stringify(seen)), faults;
+      if (looks > (cell.downloads ? 45 : 15)) return gateway.log.push(JSON.stringify(seen)), faults;
     }
   }
 
@@ -99,7 +99,7 @@ export async function play(cell: Sequence, { router, browser, gateway, holdfast 
       ${cell.code} }`;
     await browser.run(`
       hook.onclick = () => ${cell.inAction ? `app.startTransition(${handler})` : `(${handler})()`};
-      addEventListener("pageshow", ({ persisted }) => persisted && navigator.sendBeacon("/favicon.ico?restored"));
+      addEventListener("pageshow", ({ persisted }) => persisted && fetch("/favicon.ico?from-back-forward-cache"));
       setTimeout(() => hook.${cell.backend === "update" ? "onclick" : "click"}())`); // nobody clicks for a webhook
 
     if (cell.goesBack === "from elsewhere" && (await settle("elsewhere")).length) return ["wrong page"];

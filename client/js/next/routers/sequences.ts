@@ -85,6 +85,7 @@ export const sequences: Sequence[] = [
   sequence("guarded logout, fragment+login elsewhere", guarded, { ...leaving, hash: "#part", logsInElsewhere: true, only: "app" }),
   sequence("update, renders write+hidden tab", update, { rendersWrite: true, secondTab: "hidden" }),
   sequence("update, renders write+visible tab", update, { rendersWrite: true, secondTab: "visible" }),
+  sequence("update, after a mailto link", update, { before: `location.assign("mailto:ada@example.com")` }),
   sequence("job, idles out", { from: "ada", backend: "keep updating" }),
 
   sequence("guarded logout, late redirect", guarded, lateRedirect),

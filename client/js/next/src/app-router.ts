@@ -29,11 +29,8 @@ export function AppRouterSync({ rendered, source }: Props): null {
   useEffect(() => {
     if (before.current.user && before.current.user !== user) showsFormerUser.current = known !== rendered;
     else if (!isPending) showsFormerUser.current = false;
-    setIsBlank(showsFormerUser.current && (isBlank || isLeaving));
-    if (!showsFormerUser.current || isLeaving || !location.hash) return;
-    // Firefox has no event for the failed refresh that `reloadIfStuck` looks for.
-    const timer = setTimeout(() => location.reload(), 5000);
-    return () => clearTimeout(timer);
+    // With a fragment, a failed refresh never ends in Firefox, which lacks the event for `reloadIfStuck`.
+    setIsBlank(showsFormerUser.current && (isBlank || isLeaving || location.hash !== ""));
   }, [known, isLeaving, isPending]);
 
   useEffect(() => {

@@ -8,7 +8,7 @@ export const stateOf = (session: Session | null | undefined): string | undefined
 
 export const idIn = (state: string | undefined): string | undefined => state?.split(".")[0];
 
-type NavigateEvent = Event & { destination?: { sameDocument: boolean }; downloadRequest?: string | null };
+type NavigateEvent = Event & { destination?: { sameDocument: boolean; url: string }; downloadRequest?: string | null };
 
 /**
  * Reports whether the browser is loading another document. No event tells that this has ended in a download or was
@@ -19,8 +19,10 @@ export function useIsLeaving(): boolean {
   useEffect(() => {
     const replaced = new AbortController();
     const options = { capture: true, signal: replaced.signal };
+    let opensApp = false; // as for a mailto: link, whose `navigate` is followed by a `beforeunload`
     const leave = (event: NavigateEvent): void => {
-      if (event.destination?.sameDocument || typeof event.downloadRequest === "string") return;
+      if (event.destination) opensApp = !event.destination.url.startsWith("http");
+      if (opensApp || event.destination?.sameDocument || typeof event.downloadRequest === "string") return;
       queueMicrotask(() => setDeparture(event)); // the App Router navigates while it renders
     };
     addEventListener("beforeunload", leave, options);
