@@ -9,6 +9,7 @@ from typing import Any, Callable, Optional, Tuple
 from django.conf import settings
 from django.contrib.sessions import middleware
 from django.contrib.sessions.exceptions import SessionInterrupted
+from django.core.handlers.asgi import ASGIRequest
 from django.core.handlers.exception import response_for_exception
 from django.core.signals import got_request_exception
 from django.db import DatabaseError, InterfaceError, connections
@@ -79,7 +80,10 @@ def _find_ahead(request: HttpRequest) -> Tuple[Optional[UserSession], Optional[E
         return None, error
     finally:
         for each in unused:
-            each.close()
+            if isinstance(request, ASGIRequest):  # no later request reuses its connection, whatever CONN_MAX_AGE says
+                each.close()
+            else:
+                each.close_if_unusable_or_obsolete()
 
 
 HttpRequest.user_session = LazyUserSession()
