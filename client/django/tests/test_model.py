@@ -39,6 +39,7 @@ Ending = Union[str, int]
 
 DB = "django.contrib.sessions.backends.db"
 STEPS = [name for name in vars(Steps) if not name.startswith("_")]
+KEY_CHANGES = {"login", "cycle_key", "password"}
 STARTS = ["", "write token_write", "login write", "token_login token_write", "login write token_login token_write"]
 # An ending is the view's status, the session limit, or the number of calls to the cluster before an outage begins.
 ENDINGS = ["200", "200", "200", "500", "500", "403", "limit"] * 4 + [*range(4), *range(10)]
@@ -177,6 +178,22 @@ class Case:
         self.is_outage = isinstance(ending, int)
         self.after = site.look(cookies)
 
+    @property
+    def has_lost_key(self) -> bool:
+        """Whether a failure has left the browser without a session in Holdfast's engine."""
+        return self.status != 200 and self.config.engine != "db" and self.after.django == Data()
+
+    @property
+    def has_lost_token(self) -> bool:
+        return self.after.token == Data()
+
+    def replaces_barred_token(self) -> bool:
+        return "token_write" in self.begun and self.is_barred(self.before.token) and not self.config.shared
+
+    def writes_after_rolled_back_logout(self) -> bool:
+        writes = not {"write", "nested_write", "login"}.isdisjoint(self.done)
+        return writes and "end_all" in self.done and self.config.atomic and self.ending == "403" and self.has_lost_key
+
     def is_barred(self, data: Data) -> bool:
         return data.user is not None and not self.site.is_active(data.user)
 
@@ -275,29 +292,35 @@ def session_id(cookie: str) -> str:
     return cookie.partition(".")[0]
 
 
+KEEPS_KEY, KEEPS_TOKEN = "a failure keeps request.session", "a failure keeps the token session"
+NO_STRAYS = "every login has a browser"
+
 # The faults that are known: the rule, and the cases that break it. Delete an entry when you fix its fault.
 KNOWN = [
-    # Each kind of login leaves the other kind's session alone.
-    ("a browser is one user", lambda c: c.switches("login", c.before.token)),
-    ("a browser is one user", lambda c: c.switches("token_login", c.before.django)),
-    # A failed login as another user logs the first one out.
-    ("a failure keeps request.session", lambda c: c.switches("login", c.before.django)),
-    ("a failure keeps the token session", lambda c: c.switches("token_login", c.before.token)),
+    # Each kind of login leaves the other kind's session alone, because staff use the admin and the frontend together.
+    ("a browser is one user", lambda c: c.switches("login", c.before.token) and c.status < 500),
+    ("a browser is one user", lambda c: c.switches("token_login", c.before.django) and c.status < 500),
+    # A login as another user first logs the former one out, and no failure undoes a logout.
+    (KEEPS_KEY, lambda c: c.has_lost_key and c.switches("login", c.before.django)),
+    (KEEPS_TOKEN, lambda c: c.has_lost_token and c.switches("token_login", c.before.token)),
+    # Neither does a rollback. So a change to request.session finds it ended, and that 400 replaces the view's 403.
+    ("the status names the cause", lambda c: c.writes_after_rolled_back_logout() and c.status == 400),
     # A 5xx withholds the cookie of a new session, but can't end it if a double click may have received it too.
-    ("every login has a browser", lambda c: "token_login" in c.done and c.status == 500 and "holdfast" in c.sent),
-    # A guest's cookie replaces that of an inactive user, whose session continues.
-    ("every login has a browser", lambda c: "token_write" in c.begun and c.is_barred(c.before.token)),
-    ("a dropped token is logged out", lambda c: "token_write" in c.begun and c.is_barred(c.before.token)),
-    # An outage after a login has replaced the old session loses both.
-    ("a failure keeps the token session", lambda c: "token_login" in c.begun and c.is_outage),
+    (NO_STRAYS, lambda c: "token_login" in c.done and c.status == 500 and "holdfast" in c.sent),
+    # A guest's cookie replaces that of an inactive user. Django rejects that session, and no browser has its token.
+    (NO_STRAYS, Case.replaces_barred_token),
+    ("a dropped token is logged out", Case.replaces_barred_token),
+    # An outage after a login has replaced the old session loses both, because restoring the old one takes a write.
+    (KEEPS_TOKEN, lambda c: c.has_lost_token and "token_login" in c.begun and c.status == 503),
+    # The same goes for an outage during the second of two key changes.
+    (KEEPS_KEY, lambda c: c.has_lost_key and len(KEY_CHANGES & set(c.begun)) > 1 and c.status == 503),
     # A rollback restores the old password, but the session has the new one's hash.
-    ("a failure keeps request.session", lambda c: c.has_rolled_back and (c.ending == "403" or "login" in c.begun)),
-    ("a failure keeps request.session", lambda c: c.has_rolled_back and c.changes_key_after("password")),
-    ("a failure keeps the token session", lambda c: c.has_rolled_back and "token_login" in c.begun),
+    (KEEPS_KEY, lambda c: c.has_lost_key and c.has_rolled_back and (c.ending == "403" or "login" in c.begun)),
+    (KEEPS_KEY, lambda c: c.has_lost_key and c.has_rolled_back and c.changes_key_after("password")),
+    (KEEPS_TOKEN, lambda c: c.has_lost_token and c.has_rolled_back and "token_login" in c.begun),
     # A key change stores a new login early, so a failure can't return to the old session.
-    ("a failure keeps request.session", lambda c: c.changes_key_after("login")),
-    ("every login has a browser", lambda c: c.changes_key_after("login") and c.status != 200),
-    ("every login has a browser", lambda c: any(map(c.changes_key_after, ("end_all", "password"))) and c.status != 200),
+    (KEEPS_KEY, lambda c: c.has_lost_key and c.changes_key_after("login")),
+    (NO_STRAYS, lambda c: c.has_lost_key and any(map(c.changes_key_after, ("login", "end_all", "password")))),
 ]
 
 
