@@ -204,7 +204,7 @@ test("sensitive data in cookies: there is a token, an index, and a logout hint, 
   const token = cookies.find(({ name }) => name === "holdfast")!.value;
   expect(token).toMatch(/^hfs_[\w-]{36}\.[\w-]{43}$/);
   expect(cookies.find(({ name }) => name === "holdfast-index")!.value).toMatch(/^[0-9a-f]{16}\.\d+$/);
-  expect(cookies.map(({ name }) => name).sort()).toEqual(["holdfast", "holdfast-index", "logout-hint"]);
+  expect(cookies.map(({ name }) => name).sort()).toEqual(["holdfast", "holdfast-index", "id-token-hint"]);
   expect(cookies.every(({ httpOnly, sameSite }) => httpOnly && sameSite === "Lax")).toBe(true);
   expect(await page.evaluate(() => document.cookie)).toBe("");
 

@@ -37,7 +37,7 @@ const attempt = {
 } as const;
 
 /** The cookie with the ID token. The logout sends the browser to the provider with it, so it's no secret from the user. */
-const hint = { ...attempt, name: "logout-hint", path: attempt.path.replace(/login$/, ""), maxAge: 400 * 86_400 };
+const hint = { ...attempt, name: "id-token-hint", path: attempt.path.replace(/login$/, ""), maxAge: 400 * 86_400 };
 
 /** What the sign-in page says if its address has the parameter `problem`. */
 export const problems = new Map([
