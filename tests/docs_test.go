@@ -126,7 +126,7 @@ func TestDocs_NameOnlyExistingGoIdentifiers(t *testing.T) {
 	for name := range namedBy {
 		search = append(search, "-e", name)
 	}
-	found, err := exec.Command("git", append(search, "--", "*.go")...).Output()
+	found, err := exec.Command("git", append(search, "--", "*.go", "client/django/django_holdfast/*.py")...).Output()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -134,7 +134,7 @@ func TestDocs_NameOnlyExistingGoIdentifiers(t *testing.T) {
 		delete(namedBy, name)
 	}
 	for name, document := range namedBy {
-		t.Errorf("%s names %s, which no Go source has", document, name)
+		t.Errorf("%s names %s, which no source has", document, name)
 	}
 }
 

@@ -147,7 +147,8 @@ def trouble(ending: Ending, user: Any) -> Iterator[None]:
 
 @lru_cache(maxsize=None)
 def in_stock(
-    config: Config, old_user: str | None, is_barred: bool, has_notes: bool, user: str, steps: Sequence[str], ending: Ending
+    config: Config, old_user: str | None, is_barred: bool, has_notes: bool,
+    user: str, steps: Sequence[str], ending: Ending,
 ) -> tuple[int, Data]:
     """Returns the status and the session that Django's own middleware and engine give for a request."""
     cookies = {}
