@@ -26,7 +26,7 @@ var callCounter = regexp.MustCompile(`(?m)^holdfast_http_requests_total\{.*route
 
 // calls returns how many calls the nodes have served.
 func (c *cluster) calls(ctx context.Context) (sum float64, err error) {
-	for _, addr := range c.Addrs() {
+	for _, addr := range c.adminAddrs {
 		metrics, err := download(ctx, addr, "/metrics")
 		if err != nil {
 			return 0, err
