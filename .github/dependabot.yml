@@ -18,6 +18,11 @@ updates:
     groups:
       npm: {patterns: ["*"], update-types: [minor, patch]}
 
+  - package-ecosystem: pip
+    directory: /examples/next-django/backend
+    schedule: {interval: weekly}
+    cooldown: {default-days: 7}
+
   - package-ecosystem: docker
     directories: [/deploy/docker, /deploy/render]
     schedule: {interval: weekly}
