@@ -30,7 +30,7 @@ func TestFigures_MatchRecordedResults(t *testing.T) {
 			"pages": f.from(f.pages, "pages"), "life": f.from(f.life, "life"), "peer-failover": f.from(f.peerFailover, "failover"),
 			"throughput": f.from(f.throughput, "bench"), "latency": f.from(f.latency, "bench"), "ports": f.from(f.ports, "ports"),
 			"failover": f.from(f.failover, "elections"), "large-stores": f.from(f.largeStores, "large", "expiry"),
-			"search": f.from(f.search, "search"),
+			"search": f.from(f.search, "search"), "dashboard": f.from(f.dashboard, "pages"),
 		},
 		"docs/sizing.md": {"capacity": f.capacity, "per-session": f.perSession},
 	} {
@@ -80,6 +80,7 @@ func (f figures) from(block func() string, records ...string) func() string {
 var (
 	perSecond = func(c results.Cell) float64 { return c.PerSecond }
 	p50       = func(c results.Cell) float64 { return c.P50 / 1e3 }
+	p99       = func(c results.Cell) float64 { return c.P99 / 1e3 }
 	cpu       = func(c results.Cell) float64 { return c.CPU / 1e3 }
 )
 
@@ -138,17 +139,20 @@ func (f figures) pauses(fault string) (seconds []float64) {
 // headline repeats figures of the other blocks.
 func (f figures) headline() string {
 	rate := func(row string) string { return rounded(median(f.runs("bench", row, "Holdfast", perSecond))) }
+	page := f.dashboardPage()
 	return table([]string{
 		"Figure | Result",
+		fmt.Sprintf("CPU time for [a page of Next.js with Django](docs/performance.md#nextjs-with-django) | %s in the nodes, next to %s in Next.js and %s in Django",
+			milliseconds(page.StoreCPU/1e3), milliseconds(page.AppCPU/1e3), milliseconds(page.BackendCPU/1e3)),
+		"[Its users](docs/sizing.md#how-many-users-a-cluster-carries) on three machines with two cores each | " +
+			grouped(f.activeUsers(6, dashboardCalls)) + " active (estimated), and [event streams](docs/sizing.md#event-streams) for 10,000 browsers",
+		"[Your app's CPU time](docs/performance.md#what-a-page-costs) for a Next.js page that only reads its session | " + f.pageRange("page-next", "read"),
+		"The same in Django | " + f.pageRange("page-django", "read"),
+		"A Django page that writes it | " + f.pageRange("page-django", "write"),
 		"[Write pause](docs/performance.md#failover) if the leader is killed, or goes silent | " +
 			pause(median(f.pauses("kill-leader"))) + ", or " + pause(median(f.pauses("cut-leader"))) + " (medians)",
-		"[Your app's CPU time](docs/performance.md#what-a-page-costs) for a page that only reads its session | " + f.pageRange("read", appCPU),
-		"The same for a page that writes it | " + f.pageRange("write", appCPU),
-		"Throughput of pages that write, with the app and the store on the same two cores | " + f.pageRange("write", pageRate),
 		"[Three nodes that share two cores](docs/performance.md#throughput) | " +
 			rate("get-64") + " local reads or " + rate("create-64") + " logins per second",
-		"[Three machines with two cores each](docs/sizing.md#how-many-users-a-cluster-carries) | " +
-			grouped(f.activeUsers(6)) + " active users with native sessions and local reads (estimated)",
 	})
 }
 
@@ -177,18 +181,31 @@ func (f figures) ourLives(quantity func(results.Life) float64) []float64 {
 // visitCPU returns the upper end of the range that the block "life" shows, in milliseconds.
 func (f figures) visitCPU() float64 { return math.Ceil(slices.Max(f.ourLives(lifeCPU))) }
 
-// activeUsers is the manual's formula, rounded down to thousands.
-func (f figures) activeUsers(cores int) int {
-	return int(float64(cores)/2*visitSeconds/f.visitCPU()) * 1000
+// The calls of a page load in a browser, without and with 30 prefetched links. The example's browser test pins the first.
+const dashboardCalls, prefetchingCalls, loadsPerVisit = 8, 45, 20
+
+// callCPU returns what one of the dashboard's calls costs the nodes, in milliseconds.
+func (f figures) callCPU() float64 {
+	page := f.dashboardPage()
+	return math.Round(page.StoreCPU/page.Calls/10) / 100
+}
+
+// activeUsers is the manual's formula, rounded down to hundreds.
+func (f figures) activeUsers(cores int, callsPerLoad float64) int {
+	return int(float64(cores)/2*visitSeconds*10/(f.visitCPU()+loadsPerVisit*callsPerLoad*f.callCPU())) * 100
 }
 
 func (f figures) capacity() string {
-	rows := []string{"Three machines with | Active users | Logins per second"}
+	rows := []string{"Active users on three machines with | Next.js with Django | The same with prefetched links | Only local reads"}
 	for _, cores := range []int{1, 2, 4} {
-		users := f.activeUsers(3 * cores)
-		rows = append(rows, fmt.Sprintf("%d %s each | %s | %s", cores, []string{"core", "cores"}[min(cores-1, 1)], grouped(users), rounded(float64(users)/visitSeconds)))
+		row := fmt.Sprintf("%d %s each", cores, []string{"core", "cores"}[min(cores-1, 1)])
+		for _, calls := range []float64{dashboardCalls, prefetchingCalls, 0} {
+			row += " | " + grouped(f.activeUsers(3*cores, calls))
+		}
+		rows = append(rows, row)
 	}
-	return table(rows) + fmt.Sprintf("\n\n```text\nactive users = cores of all three machines ÷ 2 × %d s per visit ÷ %.0f ms of CPU time per visit\n```", visitSeconds, f.visitCPU())
+	return table(rows) + fmt.Sprintf("\n\n```text\nactive users = all cores ÷ 2 × %d s ÷ (%.0f ms per visit + its calls through the leader × %.2f ms)\n```",
+		visitSeconds, f.visitCPU(), f.callCPU())
 }
 
 func (f figures) life() string {
@@ -245,6 +262,7 @@ func (f figures) latency() string {
 	return table([]string{
 		"Per login, at 500 per second | Holdfast | NATS | Ratio",
 		"Median latency | " + f.compared("bench", "create-at-500", "Holdfast", "nats", p50, milliseconds),
+		"99th percentile | " + f.compared("bench", "create-at-500", "Holdfast", "nats", p99, milliseconds),
 		"CPU time | " + f.compared("bench", "create-at-500", "Holdfast", "nats", cpu, milliseconds),
 	})
 }

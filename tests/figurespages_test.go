@@ -2,6 +2,7 @@ package tests
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/holdfastdb/holdfast/internal/testing/results"
@@ -35,7 +36,7 @@ func isOurs(p results.Page) bool { return strings.HasPrefix(p.Store, "holdfast")
 func (f figures) pages() string {
 	rows := []string{"Page | App's CPU time ÷ Redis | App's CPU time ÷ PostgreSQL | Pages per second ÷ Redis | Pages per second ÷ PostgreSQL | Nodes' CPU time"}
 	for _, p := range record[results.Bench](f.t, "pages").Pages {
-		if p.Connections == 1 || !isOurs(p) {
+		if p.Connections == 1 || !isOurs(p) || p.Page == "dashboard" {
 			continue
 		}
 		same := func(o results.Page) bool { return o.Row == p.Row && o.Page == p.Page && o.Store == p.Store }
@@ -51,8 +52,33 @@ func (f figures) pages() string {
 	return table(rows)
 }
 
-// pageRange gives the range of the table "pages" for reads or writes.
-func (f figures) pageRange(page string, quantity func(results.Page) float64) string {
-	selects := func(p results.Page) bool { return isOurs(p) && p.Page == page }
-	return span(f.pageRatios(selects, "redis", quantity)) + " × Redis, " + span(f.pageRatios(selects, "postgres", quantity)) + " × PostgreSQL"
+// pageRange gives the app's CPU time in one row of the table "pages".
+func (f figures) pageRange(row, page string) string {
+	selects := func(p results.Page) bool { return p.Store == "holdfast" && p.Row == row && p.Page == page }
+	text := span(f.pageRatios(selects, "redis", appCPU)) + " × Redis"
+	if each := f.pageRatios(selects, "postgres", appCPU); each != nil {
+		text += ", " + span(each) + " × PostgreSQL"
+	}
+	return text
+}
+
+// dashboardPage returns the example's page with many connections.
+func (f figures) dashboardPage() results.Page {
+	all := record[results.Bench](f.t, "pages").Pages
+	i := slices.IndexFunc(all, func(p results.Page) bool { return p.Page == "dashboard" && p.Connections > 1 })
+	if i < 0 {
+		f.t.Fatal("pages.json has no dashboard")
+	}
+	return all[i]
+}
+
+func (f figures) dashboard() string {
+	rows := []string{"Connections | Calls per page | CPU time of Next.js | Django | All nodes"}
+	for _, p := range record[results.Bench](f.t, "pages").Pages {
+		if p.Page == "dashboard" {
+			rows = append(rows, fmt.Sprintf("%d | %.1f | %s | %s | %s", p.Connections, p.Calls,
+				milliseconds(p.AppCPU/1e3), milliseconds(p.BackendCPU/1e3), milliseconds(p.StoreCPU/1e3)))
+		}
+	}
+	return table(rows)
 }
