@@ -116,8 +116,9 @@ func TestManual_TroubleMessagesAndCommandsExist(t *testing.T) {
 	if checked < 20 {
 		t.Errorf("only %d messages were found", checked)
 	}
-	checkPage(t, where, page)
-	// The later sections name files and Kubernetes objects, which the program doesn't print.
+	ofNodes, _, _ := strings.Cut(page, "## Safari loses the login")
+	checkPage(t, where, ofNodes)
+	// The later sections of both pages name settings of apps, files, and Kubernetes objects, which the program doesn't print.
 	recovery, _, _ := strings.Cut(string(must.Get(os.ReadFile("../../docs/recovery.md"))(t)), "## The only copy is damaged")
 	checkPage(t, "docs/recovery.md", recovery)
 }
