@@ -308,10 +308,10 @@ KNOWN = [
     ("the status names the cause", lambda c: c.writes_after_rolled_back_logout() and c.status == 400),
     # A 5xx withholds the cookie of a new session, but can't end it if a double click may have received it too.
     (NO_STRAYS, lambda c: "token_login" in c.done and c.status == 500 and "holdfast" in c.sent),
-    # A guest's cookie replaces that of an inactive user. Django rejects that session, and no browser has its token.
+    # An inactive user's browser gets a guest's cookie. The user's session stays alive, but Django rejects it.
     (NO_STRAYS, Case.replaces_barred_token),
     ("a dropped token is logged out", Case.replaces_barred_token),
-    # An outage after a login has replaced the old session loses both, because restoring the old one takes a write.
+    # If an outage begins during a login, the browser gets no new cookie, and its old session can't be restored.
     (KEEPS_TOKEN, lambda c: c.has_lost_token and "token_login" in c.begun and c.status == 503),
     # The same goes for an outage during the second of two key changes.
     (KEEPS_KEY, lambda c: c.has_lost_key and len(KEY_CHANGES & set(c.begun)) > 1 and c.status == 503),

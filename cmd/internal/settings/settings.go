@@ -108,7 +108,7 @@ func (f *Flags) MarkLimits(names ...string) {
 	}
 }
 
-// AllowEmptyLimits accepts empty limits if the command already selects one person, so that they can't add other people.
+// AllowEmptyLimits accepts empty filters whenever selectsPerson reports true. An empty filter then can't match other people.
 // Use it only for commands that change nothing.
 func (f *Flags) AllowEmptyLimits(selectsPerson func(args []string) bool) {
 	f.selectsPerson = selectsPerson

@@ -42,7 +42,7 @@ export function AppRouterSync({ rendered, source }: Props): null {
       Promise.resolve(source).then((shown) => shown?.id !== session?.id && refresh(), () => {});
     } else if (last.repeatedAt !== location.pathname) {
       // Next.js 15 discards a refresh if a navigation interrupts it, and keeps the previous user's layouts and pages.
-      // The next page's redirect may do so again.
+      // A redirect on the next page can discard the repeated refresh too, so repeat it once per path.
       outdated.current = { source, repeatedAt: location.pathname };
       refresh();
     }

@@ -42,7 +42,7 @@ function useReloadAfterUser(router: NextRouter, mustWait: boolean): boolean {
   useBlankPage(shown.hasLeft);
 
   const wasBusy = useRef(false);
-  // The app may cancel a reload with a download, so there's a second one. More would never let a slow page load.
+  // Try twice, because a download can cancel the first reload. Endless retries would keep interrupting a slow page.
   const reloadsLeft = useRef(2);
   const isBusy = isRefreshing || mustWait;
   useEffect(() => {

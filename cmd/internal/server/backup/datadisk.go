@@ -71,8 +71,8 @@ func (d *dataDisk) displaced(size int64, older, surplus []keptArchive, every tim
 	return early
 }
 
-// byWorth moves the archives that followed another within half an interval to the end, so that saves during an incident
-// replace each other, and not the archives from before it.
+// byWorth sorts archives so that those to delete first come last. An archive that follows another within half an interval
+// is an extra save, and is worth less than any scheduled one. So saves during an incident replace each other.
 func byWorth(newestFirst []keptArchive, every time.Duration) []keptArchive {
 	var planned, onDemand []keptArchive
 	for i, a := range newestFirst {
