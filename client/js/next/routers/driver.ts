@@ -59,14 +59,21 @@ export async function launch(engine: Engine): Promise<Browser> {
   const [[program, ...args], port, home] = [drivers[engine], await freePort(), mkdtempSync(`${tmpdir()}/browser-`)];
   // WebKit reports the locale "C" as the user's language, which Intl rejects.
   const env = { ...process.env, HOME: home, TMPDIR: home, LANG: "en_US.UTF-8", WEBKIT_DISABLE_COMPOSITING_MODE: "1" };
-  const child = spawn(program, [...args, `--port=${port}`], { detached: true, stdio: "ignore", cwd: home, env });
+  const child = spawn(program, [...args, `--port=${port}`], { detached: true, cwd: home, env });
   await once(child, "spawn");
+  // A browser can outlive its driver, and still write to its profile. Its processes inherit these pipes, so "close"
+  // waits for the last of them.
+  for (const pipe of [child.stdout, child.stderr]) pipe.resume();
+  const closed = once(child, "close");
   const kill = (): void => {
-    process.off("exit", kill);
-    if (child.exitCode === null) process.kill(-child.pid!);
-    rmSync(home, { recursive: true, force: true, maxRetries: 10 });
+    try {
+      process.kill(-child.pid!, engine === "webkit" ? "SIGTERM" : "SIGKILL"); // Xvfb must remove its lock file
+    } catch {
+      // The whole group has already exited.
+    }
   };
-  process.setMaxListeners(0).on("exit", kill);
+  const removeHome = (): void => rmSync(home, { recursive: true, force: true });
+  process.setMaxListeners(0).prependListener("exit", kill).on("exit", removeHome);
 
   let base = `http://127.0.0.1:${port}`;
   async function send<Result>(method: string, path: string, body?: object): Promise<Result> {
@@ -99,7 +106,12 @@ export async function launch(engine: Engine): Promise<Browser> {
     },
     switchTo: (handle) => send("POST", "/window", { handle }),
     closeTab: () => send("DELETE", "/window"),
-    close: () => send("DELETE", "").then(kill, kill),
+    async close() {
+      await send("DELETE", "").then(kill, kill);
+      await closed;
+      process.off("exit", kill).off("exit", removeHome);
+      removeHome();
+    },
   };
   return browser;
 }
