@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/server/node/nodetest"
 	"github.com/holdfastdb/holdfast/internal/testing/harness"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
@@ -50,6 +51,30 @@ func TestTLS_CommandsSayThatHTTPSIsRequired(t *testing.T) {
 		_, out, errs := holdfast(t, nil, strings.Fields(command+addr+" --key hfo_any")...)
 		if !strings.Contains(out+errs, "this port requires HTTPS") {
 			t.Errorf("%s: %s%s", command, out, errs)
+		}
+	}
+}
+
+func TestTLS_SuggestedRescueKeepsHTTPS(t *testing.T) {
+	cert, key := testkit.Certificate(t)
+	c := newProcesses(t, harness.ClusterConfig{Size: 3, Args: []string{"--tls-cert", cert, "--tls-key", key, "--tls-optional"}})
+	c.startAll()
+	c.nodes[1].Kill()
+	c.nodes[2].Kill()
+	survivor := c.nodes[0]
+	_, port, _ := net.SplitHostPort(survivor.HTTPAddr)
+	must.Do(t, remote.TrustOwnNode(port, cert))
+	defer func() { must.Do(t, remote.TrustOwnNode("", cert)) }()
+
+	var doctor, console string
+	testkit.Eventually(t, "doctor and the console suggest a rescue", func() bool {
+		_, doctor = c.holdfast("doctor", "--addr", "https://"+survivor.HTTPAddr)
+		console = survivor.ask("GET", "/cluster/findings/", "Bearer "+c.Operator, "").Body
+		return strings.Contains(doctor, "rescue --addr") && strings.Contains(console, "rescue --addr")
+	})
+	for _, advice := range []string{doctor, console} {
+		if want := "rescue --addr https://" + survivor.HTTPAddr; !strings.Contains(advice, want) {
+			t.Errorf("want %q in %s", want, advice)
 		}
 	}
 }

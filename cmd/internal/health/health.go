@@ -50,6 +50,17 @@ func Worst(findings []Finding) clusterstatus.Level {
 	return l
 }
 
+// WithHTTPS returns a status whose members have HTTPS URLs, because findings suggest commands that send a key there.
+func WithHTTPS(s clusterstatus.Status) clusterstatus.Status {
+	s.Members = slices.Clone(s.Members)
+	for i, m := range s.Members {
+		if m.HTTPAddr != "" {
+			s.Members[i].HTTPAddr = "https://" + m.HTTPAddr
+		}
+	}
+	return s
+}
+
 // Report judges a cluster and returns all findings, the worst first. The status and the list of webhooks are those that one of
 // its nodes has; the list may be empty.
 func Report(s clusterstatus.Status, hooks []webhooks.Webhook, now time.Time) []Finding {

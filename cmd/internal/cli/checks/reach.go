@@ -45,10 +45,8 @@ func (d *Doctor) ExamineCluster(ctx context.Context) []health.Finding {
 	if stopped := stoppedAmong(nodes, status); stopped != "" {
 		found[0] = health.Failure("nodes", "start the stopped nodes again, or leave them out of --addr", "no response from %s", stopped)
 	}
-	for i, m := range status.Members {
-		if m.HTTPAddr != "" && slices.ContainsFunc(d.Addrs, remote.UsesTLS) {
-			status.Members[i].HTTPAddr = "https://" + m.HTTPAddr // the report suggests commands that send a key there
-		}
+	if slices.ContainsFunc(d.Addrs, remote.UsesTLS) {
+		*status = health.WithHTTPS(*status)
 	}
 	saved := d.lastAudited(ctx, "snapshot.save")
 	if !saved.IsZero() && saved.Before(d.lastAudited(ctx, "snapshot.restore")) {

@@ -32,6 +32,9 @@ func (s *Server) findings(ctx context.Context) (operator.Findings, error) {
 		defer cancel()
 		hooks, _ = s.webhooks.Load().List(ctx) // an error means that the leader does not respond, which other findings report
 	}
+	if s.cfg.TLSCert != "" {
+		status = health.WithHTTPS(status)
+	}
 	found := health.Report(status, hooks, time.Now())
 	return operator.Findings{Level: health.Worst(found), Summary: health.Summary(status, found), Findings: found}, nil
 }
