@@ -5,6 +5,7 @@ from __future__ import annotations
 from datetime import timedelta
 from unittest import mock
 
+from asgiref.sync import async_to_sync
 from django.contrib.sessions.exceptions import SessionInterrupted
 from django.db import OperationalError, connection
 from django.test import RequestFactory, TestCase, TransactionTestCase, override_settings
@@ -77,6 +78,20 @@ class AsyncViewTests(TransactionTestCase):
             before = connection.connection
             self.client.get("/async/public/")
             self.assertIs(connection.connection, before)
+
+    def test_only_wsgi_keeps_a_persistent_connection(self) -> None:
+        async def get_with_asgi() -> None:
+            self.async_client.cookies = self.client.cookies
+            await self.async_client.get("/async/public/")
+
+        connection.close()
+        closed = connection.connection
+        self.addCleanup(connection.close)
+        with mock.patch.dict(connection.settings_dict, CONN_MAX_AGE=None):
+            async_to_sync(get_with_asgi)()
+            self.assertIs(connection.connection, closed)
+            self.client.get("/async/public/")
+            self.assertIsNotNone(connection.connection)
 
     def test_only_a_view_that_reads_the_session_needs_the_database(self) -> None:
         with connection.execute_wrapper(mock.Mock(side_effect=OperationalError)):
