@@ -70,7 +70,7 @@ def check_settings(**_):
         warnings.append(Warning(text, hint="Add unique=True or a UniqueConstraint.", id="holdfast.W002"))
     if _uses_sessions() and _has_users_per_tenant():
         text = "each tenant has its own user table, so with Holdfast, one tenant's cookie can log in as another's user"
-        hint = "Use Django's database engine and middleware, and no token sessions."
+        hint = "Use Django's database engine and middleware, a session table per tenant, and no token sessions."
         warnings.append(Warning(text, hint=hint, id="holdfast.W003"))
     return warnings
 
