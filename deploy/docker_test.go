@@ -60,15 +60,15 @@ func TestImage_ExposesPortsAndRunsUnprivileged(t *testing.T) {
 // capabilities, with a read-only root, and with a mounted secret. It then runs the image's health check in the same container
 // until that succeeds, and stops the node. The arguments are those of holdfast.
 const sandbox = `
-root=$(mktemp -d) && mount -t tmpfs -o mode=0755 tmpfs "$root" && cd "$root"
+mount -t tmpfs -o mode=0755 tmpfs "$ROOT" && cd "$ROOT"
 mkdir -p proc etc/holdfast var/lib/holdfast && touch holdfast && mount --bind "$BINARY" holdfast && mount -t proc proc proc
 echo "127.0.0.1 holdfast-nodes holdfast-0.holdfast-nodes" >etc/hosts
 mount -t tmpfs -o "$VOLUME" tmpfs var/lib/holdfast
 mount -t tmpfs -o mode=3777,gid=65532 tmpfs etc/holdfast
 mkdir etc/holdfast/..1 && cp "$KEYS"/* etc/holdfast/..1 && chgrp -R 65532 etc/holdfast/..1 && chmod 0440 etc/holdfast/..1/*
 ln -s ..1 etc/holdfast/..data && for file in "$KEYS"/*; do ln -s "..data/${file##*/}" etc/holdfast; done
-mount -o remount,ro etc/holdfast && mount -o remount,ro "$root" && ip link set lo up
-inside() { exec setpriv --no-new-privs chroot --userspec=65532:65532 "$root" /holdfast "$@"; }
+mount -o remount,ro etc/holdfast && mount -o remount,ro "$ROOT" && ip link set lo up
+inside() { exec setpriv --no-new-privs chroot --userspec=65532:65532 "$ROOT" /holdfast "$@"; }
 inside "$@" & node=$!
 for try in $(seq 300); do
 	(inside $HEALTHCHECK) && break
@@ -98,7 +98,7 @@ func inContainer(t *testing.T, volume string, environ, files map[string]string, 
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "unshare", append([]string{"--mount", "--pid", "--net", "--fork", "--kill-child", "sh", "-ec", sandbox, "sh"}, args...)...)
-	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "BINARY=" + binary, "KEYS=" + keys, "VOLUME=" + volume, "HEALTHCHECK=" + strings.Join(healthCheck(t), " ")}
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "ROOT=" + t.TempDir(), "BINARY=" + binary, "KEYS=" + keys, "VOLUME=" + volume, "HEALTHCHECK=" + strings.Join(healthCheck(t), " ")}
 	settings := imageSettings(t, dockerfile)
 	maps.Copy(settings, environ)
 	for name, value := range settings {
