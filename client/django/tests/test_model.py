@@ -195,6 +195,9 @@ class Case:
         writes = not {"write", "nested_write", "login"}.isdisjoint(self.done)
         return writes and "end_all" in self.done and self.config.atomic and self.ending == "403" and self.has_lost_key
 
+    def limit_rolls_back_new_key(self) -> bool:
+        return self.config.engine == "db" and self.ending == "limit" and self.django_after(self.done, "403")[0] == 400
+
     def is_barred(self, data: Data) -> bool:
         return data.user is not None and not self.site.is_active(data.user)
 
@@ -268,6 +271,8 @@ class Case:
         has_old_hash = self.has_new_password and self.before.django.user == self.user
         if self.after.django not in chain([self.before.django], [Data()] * has_old_hash, in_django):
             yield "a failure keeps request.session"
+        if self.status >= 500 and self.replaces_barred_token():  # a 5xx withholds the guest's cookie
+            parts.append([step for step in self.begun if step in ("end_all", "end_others")])
         if self.after.token not in map(self.token_after, parts):
             yield "a failure keeps the token session"
         if self.status >= 500 and any(new.user not in (None, old.user) for old, new in zip(self.before, self.after)):
@@ -306,6 +311,8 @@ KNOWN = [
     (KEEPS_TOKEN, lambda c: c.has_lost_token and c.switches("token_login", c.before.token)),
     # Neither does a rollback. So a change to request.session finds it ended, and that 400 replaces the view's 403.
     ("the status names the cause", lambda c: c.writes_after_rolled_back_logout() and c.status == 400),
+    # Django's database engine can't save a key that was rolled back. Its 400 replaces our 409, as it does a 403.
+    ("the status names the cause", lambda c: c.status == 400 and c.config.atomic and c.limit_rolls_back_new_key()),
     # A 5xx withholds the cookie of a new session, but can't end it if a double click may have received it too.
     (NO_STRAYS, lambda c: "token_login" in c.done and c.status == 500 and "holdfast" in c.sent),
     # An inactive user's browser gets a guest's cookie. The user's session stays alive, but Django rejects it.
