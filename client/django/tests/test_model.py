@@ -271,7 +271,8 @@ class Case:
         has_old_hash = self.has_new_password and self.before.django.user == self.user
         if self.after.django not in chain([self.before.django], [Data()] * has_old_hash, in_django):
             yield "a failure keeps request.session"
-        if self.status >= 500 and self.replaces_barred_token():  # a 5xx withholds the guest's cookie
+        if self.status >= 500 and self.replaces_barred_token():
+            # A 5xx sets no guest cookie, so the browser keeps the inactive user's token, which these steps can end.
             parts.append([step for step in self.begun if step in ("end_all", "end_others")])
         if self.after.token not in map(self.token_after, parts):
             yield "a failure keeps the token session"
@@ -309,9 +310,10 @@ KNOWN = [
     # A login as another user first logs the former one out, and no failure undoes a logout.
     (KEEPS_KEY, lambda c: c.has_lost_key and c.switches("login", c.before.django)),
     (KEEPS_TOKEN, lambda c: c.has_lost_token and c.switches("token_login", c.before.token)),
-    # Neither does a rollback. So a change to request.session finds it ended, and that 400 replaces the view's 403.
+    # A rollback doesn't undo a logout. Saving request.session then fails, with 400 instead of the view's 403.
     ("the status names the cause", lambda c: c.writes_after_rolled_back_logout() and c.status == 400),
-    # Django's database engine can't save a key that was rolled back. Its 400 replaces our 409, as it does a 403.
+    # With Django's database engine, an error at the session limit also rolls back the row of a new session key.
+    # Django then fails to save that session, and responds with 400 instead of the limit's 409.
     ("the status names the cause", lambda c: c.status == 400 and c.config.atomic and c.limit_rolls_back_new_key()),
     # A 5xx withholds the cookie of a new session, but can't end it if a double click may have received it too.
     (NO_STRAYS, lambda c: "token_login" in c.done and c.status == 500 and "holdfast" in c.sent),
