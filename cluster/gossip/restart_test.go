@@ -57,12 +57,14 @@ func TestRestart_AcceptedBeforeNextRejoin(t *testing.T) {
 }
 
 func TestRestart_AcceptedWithNewMetadata(t *testing.T) {
-	a := open(t, config("n1"))
-	b := open(t, config("n2", a.Addr()))
-	until(t, "they meet", func() bool { return sees(a, "n1", "n2") })
-	for range 3 { // each call increases memberlist's incarnation number, which a restart resets
+	b := open(t, config("n2"))
+	// Each call increases memberlist's incarnation number, which a restart resets. The node must still be alone:
+	// with a peer, UpdateNode waits for a broadcast that memberlist can drop during a join.
+	for range 3 {
 		must.Do(t, b.list.UpdateNode(limit))
 	}
+	a := open(t, config("n1", b.Addr()))
+	until(t, "they meet", func() bool { return sees(a, "n1", "n2") })
 	moved := config("n2", a.Addr())
 	moved.BindAddr = b.Addr()
 	moved.ClusterAddr = "127.0.0.1:222"
