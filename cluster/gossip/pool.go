@@ -104,8 +104,10 @@ func (p *Pool) address() (netip.Addr, error) {
 
 // announce starts memberlist, which announces this node at the given address.
 func (p *Pool) announce(addr netip.Addr) error {
+	created := make(chan struct{})
+	defer close(created)
 	s := p.c.settings()
-	s.Transport = openTransport{p.transport}
+	s.Transport = listTransport{p.transport, created}
 	s.BindAddr, s.BindPort = p.bind.String(), p.transport.GetAutoBindPort()
 	s.AdvertiseAddr, s.AdvertisePort = addr.String(), s.BindPort
 	s.Logger = newBridge(p.c.Logger)

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -71,6 +72,22 @@ func TestRestart_AcceptedWithNewMetadata(t *testing.T) {
 	shut(t, b)
 	open(t, moved)
 	until(t, "the new address is believed", func() bool { addr, _ := a.Address("n2"); return addr == "127.0.0.1:222" })
+}
+
+func TestRestart_ReceivesNothingUntilListIsCreated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		created, receiving := make(chan struct{}), make(chan any, 2)
+		network := listTransport{&transport{NetTransport: &memberlist.NetTransport{}}, created}
+		go func() { receiving <- network.PacketCh() }()
+		go func() { receiving <- network.StreamCh() }()
+		synctest.Wait()
+		before := len(receiving)
+		close(created)
+		synctest.Wait()
+		if after := len(receiving); before != 0 || after != 2 {
+			t.Errorf("memberlist has %d channels during Create and %d afterward, want 0 and 2", before, after)
+		}
+	})
 }
 
 func TestRestart_AllNodesMeetWithoutSeeds(t *testing.T) {

@@ -158,10 +158,26 @@ func (t *transport) Shutdown() error {
 	return t.closing
 }
 
-// openTransport is a transport that stays open when memberlist shuts down.
-type openTransport struct{ *transport }
+// listTransport is the transport as one memberlist uses it. It stays open when that memberlist shuts down.
+//
+// It delivers nothing until memberlist.Create has returned, because Create starts to receive before it adds its own
+// node. A restarted node that hears about itself in between can stay dead in its own list, with its former metadata.
+type listTransport struct {
+	*transport
+	created <-chan struct{}
+}
 
-func (openTransport) Shutdown() error { return nil }
+func (t listTransport) PacketCh() <-chan *memberlist.Packet {
+	<-t.created
+	return t.transport.PacketCh()
+}
+
+func (t listTransport) StreamCh() <-chan net.Conn {
+	<-t.created
+	return t.transport.StreamCh()
+}
+
+func (listTransport) Shutdown() error { return nil }
 
 type stream struct {
 	net.Conn
