@@ -70,7 +70,7 @@ func listen(bind netip.AddrPort, logger *log.Logger) (inner *memberlist.NetTrans
 	return nil, err
 }
 
-// forward passes accepted streams to the channel that StreamCh returns. It must run until
+// forward passes accepted streams to memberlist, through t.streams. It must run until
 // the listener is closed: closing the listener waits until the last accepted stream has
 // been passed on.
 func (t *transport) forward() {
@@ -115,9 +115,6 @@ func (t *transport) adopt(conn net.Conn, inbound bool) *stream {
 	return s
 }
 
-// StreamCh returns the channel of accepted streams.
-func (t *transport) StreamCh() <-chan net.Conn { return t.streams }
-
 // DialTimeout opens a stream to an address.
 func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(t.ctx, timeout)
@@ -158,10 +155,11 @@ func (t *transport) Shutdown() error {
 	return t.closing
 }
 
-// listTransport is the transport as one memberlist uses it. It stays open when that memberlist shuts down.
+// listTransport wraps the pool's transport for one memberlist instance. Its Shutdown leaves the sockets open.
 //
-// It delivers nothing until memberlist.Create has returned, because Create starts to receive before it adds its own
-// node. A restarted node that hears about itself in between can stay dead in its own list, with its former metadata.
+// PacketCh and StreamCh block until memberlist.Create returns, because Create starts its receiving goroutines before
+// it registers the local node. If old gossip about that node arrives in between, memberlist can ignore the
+// registration. The node then considers itself dead, and keeps announcing the address it had before its restart.
 type listTransport struct {
 	*transport
 	created <-chan struct{}
@@ -174,7 +172,7 @@ func (t listTransport) PacketCh() <-chan *memberlist.Packet {
 
 func (t listTransport) StreamCh() <-chan net.Conn {
 	<-t.created
-	return t.transport.StreamCh()
+	return t.streams
 }
 
 func (listTransport) Shutdown() error { return nil }

@@ -272,7 +272,7 @@ class Case:
         if self.after.django not in chain([self.before.django], [Data()] * has_old_hash, in_django):
             yield "a failure keeps request.session"
         if self.status >= 500 and self.replaces_barred_token():
-            # A 5xx sets no guest cookie, so the browser keeps the inactive user's token, which these steps can end.
+            # After a 5xx, the browser still has the inactive user's token. The view may have revoked that token.
             parts.append([step for step in self.begun if step in ("end_all", "end_others")])
         if self.after.token not in map(self.token_after, parts):
             yield "a failure keeps the token session"
