@@ -44,7 +44,7 @@ func (s *Server) invalidateAll(c *request.Call) error {
 		return err
 	}
 	if c.Caller.Credential == request.CredentialSession && !req.KeepCurrent {
-		if err := c.RevokeOtherTokens(); err != nil {
+		if err := c.RevokeOtherTokens(c.Ctx); err != nil {
 			return err
 		}
 		c.ClearToken()

@@ -425,6 +425,22 @@ func TestLogout_EndsTheLoginsOtherSessions(t *testing.T) {
 	}
 }
 
+func TestLogout_OutlastsItsClient(t *testing.T) {
+	left, cancel := context.WithCancel(t.Context())
+	cancel()
+	for _, atProvider := range []bool{false, true} {
+		s := newSite(t, func(cfg *api.Config) { cfg.ForwardAuth.LogoutAtProvider = atProvider })
+		b := s.loggedIn("ada")
+		s.wait(time.Second)
+		b.anotherSession("ada")
+		r := httptest.NewRequestWithContext(left, "POST", "/auth/logout", nil)
+		r.Host = "wiki.example"
+		r.Header.Set("Cookie", "__Host-holdfast="+b.token())
+		s.Server.Handler().ServeHTTP(httptest.NewRecorder(), r)
+		b.check("app=wiki").Want(401)
+	}
+}
+
 func TestLogout_ReachesSessionsAfterAStepUp(t *testing.T) {
 	for name, test := range map[string]struct{ without, auth string }{
 		"by sid":            {"auth_time", `"method":"passkey"`},

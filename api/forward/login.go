@@ -311,7 +311,8 @@ func (s *Server) LogOut(c *request.Call) error {
 	}
 	var idToken string
 	for _, hint := range hints { // before the browser loses its cookie, so that it can try again after an error
-		if err := s.endOtherSessions(c, hint, c.Caller.Token.ID); err != nil {
+		err := s.endOtherSessions(c, hint, c.Caller.Token.ID)
+		if err != nil && c.Request.Context().Err() == nil { // a client that has left won't try again
 			return err
 		}
 		idToken = cmp.Or(hint.IDToken, idToken)

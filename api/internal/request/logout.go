@@ -9,15 +9,18 @@ import (
 
 // EndOwnSession ends the caller's session if it's still live, and deletes the browser's cookies.
 func (c *Call) EndOwnSession(idem *session.Idempotency) error {
+	// Keep going if the user closes the page. Unlike other writes, a logout of these tokens does no harm if it's late.
+	ctx, cancel := context.WithDeadline(context.WithoutCancel(c.Ctx), c.deadline.at)
+	defer cancel()
 	if c.Caller.ValidToken {
-		outcome, err := c.node.services.Sessions.Revoke(c.Ctx, session.Revoke{Actor: c.Actor(), Idempotency: idem})
+		outcome, err := c.node.services.Sessions.Revoke(ctx, session.Revoke{Actor: c.Actor(), Idempotency: idem})
 		if err != nil && session.CodeOf(err) != session.CodeSessionInvalid {
 			return err
 		}
 		// If the session had already ended, there is no outcome, and the index for the response is in the error.
 		c.Index = cmp.Or(outcome.Index, session.IndexOf(err))
 	}
-	if err := c.RevokeOtherTokens(); err != nil {
+	if err := c.RevokeOtherTokens(ctx); err != nil {
 		return err
 	}
 	c.ClearToken()
@@ -27,13 +30,13 @@ func (c *Call) EndOwnSession(idem *session.Idempotency) error {
 
 // RevokeOtherTokens ends the sessions of the browser's other token cookies. The response cannot delete cookies that were
 // set for another domain or path. With such a cookie, the browser would otherwise stay logged in.
-func (c *Call) RevokeOtherTokens() error {
+func (c *Call) RevokeOtherTokens(ctx context.Context) error {
 	if !c.Caller.fromCookie || !c.staleCookies {
 		return nil
 	}
 	for _, token := range c.otherTokens(c.Caller.Token.ID) {
 		other := c.actorOf(&caller{Credential: CredentialSession, Key: noKey, Token: token, ValidToken: true})
-		outcome, err := c.node.services.Sessions.Revoke(c.Ctx, session.Revoke{Actor: other})
+		outcome, err := c.node.services.Sessions.Revoke(ctx, session.Revoke{Actor: other})
 		if err != nil && session.CodeOf(err) != session.CodeSessionInvalid {
 			return err
 		}
