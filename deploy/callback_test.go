@@ -26,7 +26,10 @@ func TestCallback_ReachesExactlyOneNode(t *testing.T) {
 	for _, name := range balancers {
 		t.Run("lb-"+name, func(t *testing.T) {
 			t.Parallel()
-			checkCallbacks(t, []string{"stalled", "broken"}, func(nodes []string) string { return runBalancer(t, name, nodes) })
+			checkCallbacks(t, []string{"stalled", "broken"}, func(nodes []string) string {
+				addr, _ := runBalancer(t, name, nodes)
+				return addr
+			})
 		})
 	}
 }

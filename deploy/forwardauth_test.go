@@ -263,6 +263,38 @@ func TestForwardAuth_ProxyNamesVisitorAndShowsOutage(t *testing.T) {
 	})
 }
 
+func TestForwardAuth_ProxyLogsNoCredentials(t *testing.T) {
+	forEachProxy(t, func(t *testing.T, p proxy) {
+		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case r.Header.Get("Cookie") == "broken=s3cret":
+				panic(http.ErrAbortHandler)
+			case r.URL.Path == "/auth/check" && r.Header["Cookie"] == nil:
+				w.WriteHeader(http.StatusUnauthorized)
+			default:
+				w.Header().Set("Authorization", "Bearer s3cret")
+				w.Header().Set("X-Auth-Request-Access-Token", "s3cret")
+			}
+		}))
+		t.Cleanup(node.Close)
+		free := must.Get(harness.FreeAddrs(2))(t)
+		logFile := p.start(t, free, slices.Repeat([]string{node.Listener.Addr().String()}, 3))
+		for _, failure := range [][2]string{{"/broken", "holdfast"}, {"/cut", "holdfast"}, {"/", "broken"}} {
+			response, err := send(t, free[0], "GET", failure[0], "", "Cookie", failure[1]+"=s3cret", "Holdfast-Session", "s3cret")
+			if err == nil {
+				_, err = io.Copy(io.Discard, response.Body)
+				response.Body.Close()
+			}
+			if err == nil && response.StatusCode < 500 {
+				t.Errorf("%v didn't fail: %s", failure, response.Status)
+			}
+		}
+		if strings.Contains(read(t, logFile), "s3cret") {
+			t.Error("the proxy has logged a credential")
+		}
+	})
+}
+
 // proxyRequest is a request as it's sent, and what may come of it. The application must never see the word "forged", a placeholder, the
 // session's token, or an upgrade to HTTP/2, which would bypass the proxy.
 type proxyRequest struct {

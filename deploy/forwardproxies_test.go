@@ -49,13 +49,19 @@ func showRequest(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusSwitchingProtocols)
 		return
 	}
+	if r.URL.Path == "/cut" { // inside the body
+		_, _ = w.Write(make([]byte, 1<<16))
+	}
+	if r.URL.Path == "/cut" || r.URL.Path == "/broken" {
+		panic(http.ErrAbortHandler)
+	}
 	size, _ := io.Copy(io.Discard, r.Body)
 	fmt.Fprintf(w, "%s %s with %d bytes\r\n", r.Method, r.RequestURI, size)
 	_ = r.Header.Write(w)
 }
 
 // start starts an application, and the proxy at free[0]. Traefik and HAProxy also need free[1]. The edits are pairs of old and new text.
-func (p proxy) start(t *testing.T, free, nodes []string, edits ...string) {
+func (p proxy) start(t *testing.T, free, nodes []string, edits ...string) (logFile string) {
 	dir, app := t.TempDir(), httptest.NewServer(http.HandlerFunc(showRequest))
 	t.Cleanup(app.Close)
 	_, guide, _ := strings.Cut(read(t, "../docs/forward-auth.md"), "## Exempt a path")
@@ -87,7 +93,10 @@ func (p proxy) start(t *testing.T, free, nodes []string, edits ...string) {
 		"traefik": {"--configFile", "traefik.yml"}, "haproxy": {"-f", "haproxy.cfg"},
 	}[filepath.Base(p.program)]...)
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), "HOME="+dir, "XDG_DATA_HOME="+dir, "XDG_CONFIG_HOME="+dir)
-	cmd.Stderr = t.Output()
+	log := must.Get(os.Create(filepath.Join(dir, "log")))(t)
+	t.Cleanup(func() { log.Close() })
+	cmd.Stdout = io.MultiWriter(log, t.Output())
+	cmd.Stderr = cmd.Stdout
 	var children harness.Children
 	t.Cleanup(children.KillAll)
 	must.Get(children.Run(cmd))(t)
@@ -98,6 +107,7 @@ func (p proxy) start(t *testing.T, free, nodes []string, edits ...string) {
 		}
 		return err
 	}))
+	return log.Name()
 }
 
 const annotation = "nginx.ingress.kubernetes.io/"

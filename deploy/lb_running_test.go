@@ -32,7 +32,7 @@ import (
 
 // runBalancer runs a load balancer in front of three nodes and returns its address. It waits until the load balancer uses
 // every node. "edits" are pairs of a text in the samples and its replacement.
-func runBalancer(t *testing.T, name string, nodes []string, edits ...string) (addr string) {
+func runBalancer(t *testing.T, name string, nodes []string, edits ...string) (addr, logFile string) {
 	t.Helper()
 	needed.Program(t, name)
 	dir, samples := t.TempDir(), t.TempDir()
@@ -47,7 +47,7 @@ func runBalancer(t *testing.T, name string, nodes []string, edits ...string) (ad
 	if name == "apache2" && runtime.GOOS == "linux" {
 		unlinkSharedMemory(t, filepath.Join(dir, "pid"))
 	}
-	return addr
+	return addr, filepath.Join(dir, name+".log")
 }
 
 // unlinkSharedMemory removes the files that Apache would leave when it's killed. SIGTERM would wait for open requests.
@@ -78,6 +78,8 @@ func send(t *testing.T, addr, method, path, body string, header ...string) (*htt
 // its connection. Each one with ?reject waits for a second, and then gets 503 if the parameter names the node.
 type fakeNodes struct {
 	balancer  string // its address
+	logFile   string
+	addrs     []string
 	mu        sync.Mutex
 	seen      []*http.Request // ContentLength is the length of the body that arrived
 	frozen    chan string     // receives the id of a node when a request freezes there, and again when the balancer has left it
@@ -88,12 +90,14 @@ type fakeNodes struct {
 func startFakeNodes(t *testing.T, balancer string, edits ...string) *fakeNodes {
 	t.Helper()
 	f := &fakeNodes{frozen: make(chan string, 16)}
-	var addrs []string
 	for _, id := range []string{"n1", "n2", "n3"} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Holdfast-Node", id)
+			w.Header().Set("Strict-Transport-Security", "max-age=1")
 			switch r.URL.Path {
 			case "/livez":
+			case "/auth/check":
+				w.WriteHeader(http.StatusUnauthorized)
 			case "/readyz":
 				_ = harness.Pause(r.Context(), time.Duration(f.checkTime.Load()))
 				f.checks.Add(1)
@@ -102,9 +106,9 @@ func startFakeNodes(t *testing.T, balancer string, edits ...string) *fakeNodes {
 			}
 		}))
 		t.Cleanup(server.Close)
-		addrs = append(addrs, strings.TrimPrefix(server.URL, "http://"))
+		f.addrs = append(f.addrs, strings.TrimPrefix(server.URL, "http://"))
 	}
-	f.balancer = runBalancer(t, balancer, addrs, edits...)
+	f.balancer, f.logFile = runBalancer(t, balancer, f.addrs, edits...)
 	return f
 }
 
@@ -393,6 +397,77 @@ func TestNginx_CountsOnlyAbandonedReadsAsFailures(t *testing.T) {
 	}
 }
 
+// The second copy could overwrite a newer value. Debian's HAProxy sends one unless abortonclose is in "defaults".
+func TestHAProxy_NeverResendsAnAbandonedWrite(t *testing.T) {
+	t.Parallel()
+	f := startFakeNodes(t, "haproxy")
+	f.abandon(t, "PATCH", "/api/sessions/current/")
+	must.Get(send(t, f.balancer, "POST", "/?late", ""))(t).Body.Close() // outlasts the delay before a retry
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.seen) != 2 {
+		t.Errorf("the write was sent %d times", len(f.seen)-1)
+	}
+}
+
+// With abortonclose, HAProxy would drop the command while it looks for a node that is up.
+func TestHAProxy_DeliversRedisCommandsAfterAHalfClose(t *testing.T) {
+	t.Parallel()
+	node := httptest.NewServer(http.NotFoundHandler()) // in TCP mode, any protocol will do
+	t.Cleanup(node.Close)
+	free, live := must.Get(harness.FreeAddrs(2))(t), node.Listener.Addr().String()
+	redis := strings.NewReplacer(":6379", free[0], "127.0.0.1:7391", free[1], "127.0.0.1:7392", live, "127.0.0.1:7393", live)
+	const last = "frontend stats"
+	startFakeNodes(t, "haproxy", last, redis.Replace(read(t, "lb/haproxy-redis.cfg"))+last)
+	for range 6 {
+		conn := must.Get(net.Dial("tcp", free[0]))(t).(*net.TCPConn)
+		defer conn.Close()
+		must.Get(io.WriteString(conn, "GET / HTTP/1.0\r\n\r\n"))(t)
+		must.Do(t, conn.CloseWrite())
+		if response, err := io.ReadAll(conn); len(response) == 0 {
+			t.Fatalf("no response: %v", err)
+		}
+	}
+}
+
+func TestBalancer_LogsFailuresWithoutCredentials(t *testing.T) {
+	for _, name := range balancers {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := startFakeNodes(t, name)
+			status, _ := f.exchange(t, "POST", "/api/doomed/?broken", "{}",
+				"Holdfast-Session", "s3cret", "Authorization", "Bearer s3cret", "Cookie", "holdfast=s3cret")
+			var log string
+			must.Do(t, harness.Poll(t.Context(), 30*time.Second, func() error {
+				log = read(t, f.logFile)
+				if name != "haproxy" && !strings.Contains(log, "/api/doomed/") { // HAProxy logs only when a node goes up or down
+					return fmt.Errorf("the log lacks the failed request:\n%s", log)
+				}
+				return nil
+			}))
+			if status != http.StatusBadGateway || strings.Contains(log, "s3cret") {
+				t.Errorf("status %d, log:\n%s", status, log)
+			}
+		})
+	}
+}
+
+// Browsers use only the first such header, and nginx puts the node's before its own.
+func TestNginx_SendsOnlyTheSitesHSTS(t *testing.T) {
+	t.Parallel()
+	const own = "add_header Strict-Transport-Security"
+	f := startFakeNodes(t, "nginx", "#             "+own, own)
+	free := must.Get(harness.FreeAddrs(2))(t)
+	proxy{"nginx", needed.Program(t, "nginx")}.start(t, free, f.addrs, "proxy_read_timeout 1h;", own+" max-age=31536000;")
+	for addr, path := range map[string]string{f.balancer: "/api/sessions/current/", free[0]: "/auth/login"} {
+		response := must.Get(send(t, addr, "GET", path, ""))(t)
+		response.Body.Close()
+		if got := response.Header["Strict-Transport-Security"]; !slices.Equal(got, []string{"max-age=31536000"}) {
+			t.Errorf("%s: got %q", path, got)
+		}
+	}
+}
+
 // All load balancers use the same nodes at the same time.
 func TestBalancer_RollingRestartFailsNoRequest(t *testing.T) {
 	needed.Time(t)
@@ -410,7 +485,7 @@ func TestBalancer_RollingRestartFailsNoRequest(t *testing.T) {
 			t.Run(name, func(t *testing.T) { needed.Program(t, name) })
 			continue
 		}
-		addr := runBalancer(t, name, cluster.Addrs())
+		addr, _ := runBalancer(t, name, cluster.Addrs())
 		addrs = append(addrs, addr)
 		options := load.Options{Addrs: []string{addr}, Profile: load.Write, Clients: 20, RatePerSecond: 100, Duration: 5 * time.Minute, Key: cluster.Service, Stop: stop}
 		tokens, _, err := load.Preload(t.Context(), options, 20)
@@ -469,7 +544,7 @@ func TestBalancer_BlockedCommandsSuggestANode(t *testing.T) {
 		{"snapshot", "restore", "--yes", backup},
 	}
 	for _, name := range balancers {
-		addr := runBalancer(t, name, cluster.Addrs())
+		addr, _ := runBalancer(t, name, cluster.Addrs())
 		for _, command := range commands {
 			_, said := run(addr, command...)
 			if !strings.Contains(said, remedy) || strings.Contains(said, "older") || strings.Contains(said, "admin-addr") {
