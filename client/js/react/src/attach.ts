@@ -1,5 +1,5 @@
-import { now, since } from "./clock.js";
-import { focus, pulse, silence } from "./intervals.js";
+import { type Moment, now, since } from "./clock.js";
+import { focus, navigationWait, pulse, silence } from "./intervals.js";
 import type { Session } from "./session.js";
 import type { Store } from "./store.js";
 import { createStream } from "./stream.js";
@@ -29,9 +29,15 @@ export function attach(store: Store, page: Page & { [sessionId]?: () => string |
   const detached = new AbortController();
   const stream = createStream(store, page);
   let timer: ReturnType<typeof setInterval> | undefined;
+  /** When the page began to load another document, until its stream is replaced. */
+  let navigated: Moment | undefined;
 
   const beat = (): void => {
     store.count();
+    if (navigated && since(navigated) >= navigationWait) {
+      navigated = undefined;
+      stream.close(); // `keep` opens the next one at once, because a gap could hide a login's event
+    }
     const { left, state: { session, isRefreshing, isStale } } = store;
     if (store.tabs?.leads() && stream.keep() && since(store.heard) >= pulse) {
       store.heard = now();
@@ -69,10 +75,10 @@ export function attach(store: Store, page: Page & { [sessionId]?: () => string |
     if (!page.document.hidden && (type === "online" || since(store.asked) >= focus)) store.load();
   });
   // A navigation ends Safari's stream even if the page stays, as for a download, and Safari still reports it as open.
-  // The next beat opens a new one. iOS lacks `beforeunload`.
-  on(["beforeunload"], stream.close);
-  (page as { navigation?: EventTarget }).navigation?.addEventListener("navigate", (event) => {
-    if (!(event as Event & { destination: { sameDocument: boolean } }).destination.sameDocument) stream.close();
+  // A later beat replaces it. iOS lacks `beforeunload`, and a page may have its own global `navigation`.
+  on(["beforeunload"], () => { navigated = now(); });
+  (page as { navigation?: Partial<EventTarget> }).navigation?.addEventListener?.("navigate", (event) => {
+    if (!(event as Event & { destination: { sameDocument: boolean } }).destination.sameDocument) navigated = now();
   }, detached);
   on(["pagehide"], leave);
   on(["pageshow"], () => {

@@ -29,3 +29,9 @@ export const updateDelay = 100;
  * login's response, and never if the login was in another browser.
  */
 export const cookieWait = 10;
+
+/**
+ * Seconds between the start of a navigation and the replacement of the stream. The navigation may be a login. A new
+ * stream would then be rejected until the new cookie arrives, which looks like a logout.
+ */
+export const navigationWait = 3;

@@ -296,7 +296,7 @@ test.for([true, false])("without beforeunload, only another document replaces th
   await pass(5);
   const [first] = application.streams;
   tab.page.navigation.dispatchEvent(Object.assign(new Event("navigate"), { destination: { sameDocument } }));
-  await pass(2);
+  await pass(5);
   expect([...application.streams].map((stream) => stream === first)).toEqual([sameDocument]);
 });
 
