@@ -85,8 +85,8 @@ function useIsNavigating({ events }: NextRouter): boolean {
   useEffect(() => {
     const removers = (["routeChangeStart", "routeChangeComplete", "routeChangeError"] as const).map((type) => {
       const listener = (): void => setIsNavigating(type === "routeChangeStart");
-      events.on(type, listener);
-      return () => events.off(type, listener);
+      events?.on(type, listener); // a mocked router may lack `events`
+      return () => events?.off(type, listener);
     });
     return () => removers.forEach((remove) => remove());
   }, [events]);

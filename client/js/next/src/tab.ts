@@ -26,7 +26,8 @@ export function useIsLeaving(): boolean {
       queueMicrotask(() => setDeparture(event)); // the App Router navigates while it renders
     };
     addEventListener("beforeunload", leave, options);
-    (window as { navigation?: EventTarget }).navigation?.addEventListener("navigate", leave, options); // iOS lacks the other
+    // iOS lacks `beforeunload`. A page may have its own global `navigation`.
+    (window as { navigation?: Partial<EventTarget> }).navigation?.addEventListener?.("navigate", leave, options);
     if (departure) {
       const endIn = (ms: number): void => void setTimeout(() => replaced.signal.aborted || setDeparture(undefined), ms);
       endIn(10_000);
@@ -65,6 +66,7 @@ export function useBlankPage(isBlank: boolean): void {
     if (!isBlank) return;
     const { style } = document.body;
     const { display } = style;
+    if (display === "none") return; // another provider has hidden it, and will show it
     style.display = "none";
     return () => void (style.display = display);
   }, [isBlank]);

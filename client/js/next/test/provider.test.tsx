@@ -145,6 +145,31 @@ test("a change waits while the browser leaves the page, but not forever", async 
   expect(refresh).toHaveBeenCalled();
 });
 
+test("a page that two providers have hidden comes back", async ({ onTestFinished }) => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
+  await act(async () => root.render(<>{page(ada(1))}{page(ada(1))}</>));
+  fetch.mockImplementation(async () => new Response(null, { status: 401 }));
+  await act(async () => void window.dispatchEvent(new Event("beforeunload")));
+  await act(async () => void window.dispatchEvent(new Event("online")));
+  expect(document.body.style.display).toBe("none");
+  await act(async () => void vi.advanceTimersByTime(10_000));
+  expect(document.body.style.display).toBe("");
+});
+
+// A script may have such a variable. Without the Navigation API, two elements with that ID make one, too.
+test("the provider works on a page that has its own `navigation`", async ({ onTestFinished }) => {
+  vi.stubGlobal("navigation", { isOpen: false });
+  onTestFinished(() => void vi.stubGlobal("navigation", undefined));
+  await show(ada(1));
+  expect(place.textContent).toBe("authenticated 1");
+});
+
+test("an app's tests may mock the Pages Router without its events", async () => {
+  await act(async () => root.render(<RouterContext value={{ asPath: "/" } as NextRouter}>{page(ada(1))}</RouterContext>));
+  expect(place.textContent).toBe("authenticated 1");
+});
+
 test("below a basePath, the browser calls the routes there, and finds the login page", async () => {
   vi.stubEnv("__NEXT_ROUTER_BASEPATH", "/shop"); // the compiler of Next.js inserts it
   const assign = vi.spyOn(location, "assign").mockReturnValue();
