@@ -36,7 +36,7 @@ class RequestState:
 
 def state_of(request: Any) -> RequestState:
     """Returns the state of a request of Django or REST framework."""
-    attributes = vars(getattr(request, "_request", request))
-    if "_holdfast" not in attributes:
-        attributes["_holdfast"] = RequestState()
-    return attributes["_holdfast"]
+    request = getattr(request, "_request", request)
+    if not hasattr(request, "_holdfast"):  # vars() would miss the attributes behind a proxy
+        request._holdfast = RequestState()
+    return request._holdfast

@@ -400,7 +400,9 @@ def follow_logout(request: Optional[HttpRequest], user: Any = None, **_: Any) ->
     """Receives ``user_logged_out``, and ends the request's token session. A frontend's session ends only if it has
     authenticated the request, or if Django rejects its user. A guest's session ends only if somebody was logged in.
     """
-    if request is None or state_of(request).survives_logout:  # a view may exchange Django's login for a token session
+    if not hasattr(request, "META"):  # Channels sends None, and a test may send anything
+        return
+    if state_of(request).survives_logout:  # a view may exchange Django's login for a token session
         return
     has_authenticated = isinstance(getattr(request, "auth", None), UserSession)
     is_frontends = not has_authenticated and setting("SHARED_SESSIONS")
