@@ -177,6 +177,7 @@ class Case:
         self.has_new_password = account.password != password
         self.has_rolled_back = "password" in self.begun and self.config.atomic and not self.has_new_password
         self.is_outage = isinstance(ending, int)
+        self.has_failed_in_outage = self.is_outage and self.status != 200
         self.after = site.look(cookies)
 
     @property
@@ -288,7 +289,7 @@ class Case:
         """Returns what may have become of a session in another browser."""
         if data.user != self.user or not (self.has_new_password or {"end_all", "end_others"} & set(self.begun)):
             return {data}
-        return {Data()} if self.status == 200 and not self.is_outage else {data, Data()}
+        return {Data()} if self.status == 200 else {data, Data()}
 
 
 def is_two_users(seen: Seen) -> bool:
@@ -324,6 +325,9 @@ KNOWN = [
     (KEEPS_TOKEN, lambda c: c.has_lost_token and "token_login" in c.begun and c.status == 503),
     # The same goes for an outage during the second of two key changes.
     (KEEPS_KEY, lambda c: c.has_lost_key and len(KEY_CHANGES & set(c.begun)) > 1 and c.status == 503),
+    # An outage doesn't fail a password change. The package logs that the user's sessions have survived. Django rejects
+    # them by their hash, but the frontend can't.
+    ("the frontend agrees with Django", lambda c: c.is_outage and c.has_new_password),
     # A rollback restores the old password, but the session has the new one's hash.
     (KEEPS_KEY, lambda c: c.has_lost_key and c.has_rolled_back and (c.ending == "403" or "login" in c.begun)),
     (KEEPS_KEY, lambda c: c.has_lost_key and c.has_rolled_back and c.changes_key_after("password")),
@@ -360,9 +364,9 @@ class Browsers:
             self.seen[other] = after = self.site.look(self.cookies[other])
             if any(new not in case.allowed_elsewhere(old) for old, new in zip(before, after)):
                 broken.append("other browsers are logged out only on request")
-            if case.config.shared and shown != after.token and not case.is_outage:
+            if case.config.shared and shown != after.token and not case.has_failed_in_outage:
                 broken.append("the frontend agrees with Django")
-        if self.end_strays() and not case.is_outage:
+        if self.end_strays() and not case.has_failed_in_outage:
             broken.append("every login has a browser")
         self.judge(case, [rule for rule in broken if not any(rule == name and fits(case) for name, fits in KNOWN)])
 
