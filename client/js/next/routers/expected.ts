@@ -14,7 +14,7 @@ export const limits: Limit[] = [
     reason: "If a refresh fails or meets another build, Next.js loads the document, which may be the error page.",
   },
   {
-    cells: /renders write\+/,
+    cells: /renders write\+visible tab$| 16-cache app: update, renders write\+hidden tab$/,
     faults: ["too many renders"],
     reason: "Each render changes the session, which causes the next render.",
   },
@@ -39,12 +39,12 @@ export const limits: Limit[] = [
     reason: "Next.js 15 uses a prefetched redirect until the refresh has finished.",
   },
   {
-    cells: / pages: (logout|revocation), redirect\+back$/,
+    cells: /^(firefox .. pages: (logout|revocation)|chromium .. pages: revocation), redirect\+back$/,
     faults: ["former user's draft"],
     reason: "The browser itself fills in the form fields of a page in its history.",
   },
   {
-    cells: / pages: guarded logout, late redirect$/,
+    cells: /^(firefox|webkit) .. pages: guarded logout, late redirect$/,
     faults: ["wrong page"],
     reason: "The reload after `signOut` ends a handler that awaits anything else before it navigates.",
   },

@@ -60,6 +60,17 @@ export async function play(cell: Sequence, { router, browser, gateway, holdfast 
   const users: Users = { ada: `ada-${randomUUID()}`, bob: `bob-${randomUUID()}` };
   const ada = holdfast.user(users.ada);
 
+  async function logIn(): Promise<void> {
+    const idle_timeout = `${cell.backend === "keep updating" ? idleSeconds : 3600}s`;
+    const body = JSON.stringify({ user_id: users.ada, data: { plan: "free" }, idle_timeout });
+    const seen = await browser.run<string>(`(async () => {
+      const login = await fetch("/api/login", { method: "POST", body: '${body}' });
+      const read = await fetch("/api/session");
+      return [location.href, login.status, read.status, (await read.json()).session?.user_id].join(" ");
+    })()`);
+    if (seen !== `${gateway.url}/blank 200 200 ${users.ada}`) throw new Error(`the first login failed: ${seen}`);
+  }
+
   async function open(): Promise<void> {
     const pushes = cell.goesBack === "in the app";
     await browser.goto(`${gateway.url}/${router}/${pushes ? "first" : cell.page}${cell.hash}`);
@@ -127,9 +138,7 @@ export async function play(cell: Sequence, { router, browser, gateway, holdfast 
 
   await browser.goto(`${gateway.url}/blank`);
   Object.assign(gateway, { renders: 0, hasStream: false, conditions: { isCacheable: cell.isCacheable } });
-  const idle_timeout = `${cell.backend === "keep updating" ? idleSeconds : 3600}s`;
-  const body = JSON.stringify({ user_id: users.ada, data: { plan: "free" }, idle_timeout });
-  if (cell.from) await browser.run(`fetch("/api/login", { method: "POST", body: '${body}' }).then((login) => login.text())`);
+  if (cell.from) await logIn();
   await open();
   if (!cell.secondTab) return act();
 
