@@ -428,15 +428,24 @@ func TestLogout_EndsTheLoginsOtherSessions(t *testing.T) {
 func TestLogout_OutlastsItsClient(t *testing.T) {
 	left, cancel := context.WithCancel(t.Context())
 	cancel()
-	for _, atProvider := range []bool{false, true} {
-		s := newSite(t, func(cfg *api.Config) { cfg.ForwardAuth.LogoutAtProvider = atProvider })
+	abandon := func(s *site, cookies string) int {
+		w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(left, "POST", "/auth/logout", nil)
+		r.Host = "wiki.example"
+		r.Header.Set("Cookie", cookies)
+		s.Server.Handler().ServeHTTP(w, r)
+		return w.Code
+	}
+	s := newSite(t, func(cfg *api.Config) { cfg.ForwardAuth.LogoutAtProvider = true })
+	Same(t, 499, abandon(s, "__Host-holdfast=ended")) // not 502, although the provider's discovery is canceled
+	for _, isBehind := range []bool{false, true} {
 		b := s.loggedIn("ada")
 		s.wait(time.Second)
 		b.anotherSession("ada")
-		r := httptest.NewRequestWithContext(left, "POST", "/auth/logout", nil)
-		r.Host = "wiki.example"
-		r.Header.Set("Cookie", "__Host-holdfast="+b.token())
-		s.Server.Handler().ServeHTTP(httptest.NewRecorder(), r)
+		cookies := "__Host-holdfast=" + b.token()
+		if isBehind {
+			cookies += "; __Host-holdfast-index=" + s.Sessions.Index().String()
+		}
+		abandon(s, cookies)
 		b.check("app=wiki").Want(401)
 	}
 }

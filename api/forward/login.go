@@ -255,7 +255,7 @@ func (s *Server) showFailure(c *request.Call, begun *sso.Attempt, err error) err
 	if !ok {
 		return err
 	}
-	if c.Request.Context().Err() != nil {
+	if hasLeft(c) {
 		return request.ErrAbandoned // a browser that leaves must not look like a provider that fails
 	}
 	if failed.Status >= http.StatusInternalServerError && c.MayNote("forward login") {
@@ -300,8 +300,9 @@ func (s *Server) LogOut(c *request.Call) error {
 	if (c.Caller.HasToken || hints != nil) && c.Request.Method != http.MethodPost && !clicked {
 		return c.ShowPage(http.StatusOK, request.Page{Title: "Do you want to log out?", Form: s.logoutPath(), Action: "Log out"})
 	}
+	// An error keeps the session, so that the user can try again. A client that has left won't, so its logout goes on.
 	view, err := s.cookieSession(c, false)
-	if err != nil {
+	if err != nil && !hasLeft(c) {
 		return err
 	}
 	// After an idle timeout, the user is still logged in at the provider, and still wants that to end.
@@ -312,7 +313,7 @@ func (s *Server) LogOut(c *request.Call) error {
 	var idToken string
 	for _, hint := range hints { // before the browser loses its cookie, so that it can try again after an error
 		err := s.endOtherSessions(c, hint, c.Caller.Token.ID)
-		if err != nil && c.Request.Context().Err() == nil { // a client that has left won't try again
+		if err != nil && !hasLeft(c) {
 			return err
 		}
 		idToken = cmp.Or(hint.IDToken, idToken)
@@ -327,6 +328,9 @@ func (s *Server) LogOut(c *request.Call) error {
 	}
 	return c.ShowPage(http.StatusOK, loggedOutPage)
 }
+
+// hasLeft reports whether the client has disconnected.
+func hasLeft(c *request.Call) bool { return c.Request.Context().Err() != nil }
 
 func (s *Server) logoutPath() string { return s.Config.path(logoutPage) }
 
@@ -374,6 +378,9 @@ func (s *Server) endOtherSessions(c *request.Call, login sso.LogoutHint, own ses
 func (s *Server) logOutAtProvider(c *request.Call, app App, idToken string) error {
 	provider := s.Config.Login
 	to, err := provider.LogoutURL(c.Ctx, idToken, app.Origin+s.logoutPath())
+	if err != nil && hasLeft(c) {
+		return request.ErrAbandoned
+	}
 	if err != nil { // the browser keeps its hint for the next try
 		return c.ShowPage(http.StatusBadGateway, request.Page{
 			Title: fmt.Sprintf("You are logged out here, but you may still be logged in at %s, which doesn't respond.", provider.Host()), Form: s.logoutPath(), Action: "Try again",
