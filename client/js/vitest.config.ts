@@ -9,6 +9,7 @@ const file = (path: string): string => fileURLToPath(new URL(path, import.meta.u
 const alias = [
   { find: /^@holdfast\/node\/(.+)$/, replacement: file("node/src/$1/index.ts") },
   { find: /^@holdfast\/next\/edge$/, replacement: file("next/src/edge.ts") },
+  { find: /^@holdfast\/next\/oidc$/, replacement: file("next/src/oidc/index.ts") },
   { find: /^@holdfast\/(node|react|next)$/, replacement: file("$1/src/index.ts") },
   { find: /^next\/headers(\.js)?$/, replacement: file("next/test/browser.ts") },
 ];

@@ -28,7 +28,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import React from "react";
 import { guardOf, type Guard } from "./guard.js";
 import { routeHandlers, routeWrapper, type Handlers, type RefreshHandlers, type RouteWrapper } from "./handlers.js";
-import type { NextOptions } from "./options.js";
+import { withSignInPath, type NextOptions } from "./options.js";
 import { sessionProxy, type Proxy } from "./proxy.js";
 import { configuredBasePath, signInAddress, stepUpAddress, wholeAddress } from "./return-path.js";
 
@@ -226,6 +226,7 @@ export function createHoldfast<Data extends object = AnyData>(options: NextOptio
     guardOf(browserOf, { signInPath, stepUpPath }, requirements, options.consistency);
   const { POST, ...handlers } = routeHandlers(application, browser);
   return {
+    ...withSignInPath(signInPath),
     auth,
     async protect({ consistency, returnTo, refuseImpersonation, ...requirements } = {}) {
       const found = await auth({ consistency });

@@ -3,6 +3,14 @@ import type { WebOptions } from "@holdfast/node/adapter";
 
 export type SignInPath = string | ((returnTo: string) => string);
 
+// A shared symbol also works if an application loads both builds of this package.
+const signInKey = Symbol.for("holdfast.signInPath");
+
+/** Returns a hidden member for the result of `createHoldfast`, from which `createLogin` learns the sign-in page. */
+export const withSignInPath = (path: SignInPath): object => ({ [signInKey]: path });
+
+export const signInPathOf = (sessions: object): SignInPath => Reflect.get(sessions, signInKey) ?? "/login";
+
 /**
  * The options of a Next.js application. Set the addresses of the nodes and the service key in the environment variables
  * HOLDFAST_ADDR and HOLDFAST_KEY, rather than here.

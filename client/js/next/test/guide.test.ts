@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import { Browser as Visitor } from "../../node/test/stores/browser.js";
 import { Provider } from "../../node/test/stores/provider.js";
 import { Browser } from "./browser.js";
-import { example, Reader } from "./reader.js";
+import { Reader } from "./reader.js";
 
 const reader = new Reader("frontend.md");
 const browser = new Browser();
@@ -21,6 +21,10 @@ const submit = async (path: string, fields: Record<string, string>) => {
   const { action } = (await render(path)).props;
   return browser.act(() => action(form));
 };
+const shown = (file: string): string => reader.text.split(`// ${file}\n`).at(-1)!.split("```")[0]!;
+/** Returns the shop's lib/login.ts with more options. Another `accept` replaces the guide's. */
+const withOptions = (options: string): string =>
+  shown("lib/login.ts").replace(/ {2}accept: .*/, (own) => (options.includes("accept(") ? options : `${options}\n${own}`));
 const home = "http://localhost:3000";
 /** Returns the target to which `work` redirects, or "nowhere". Next.js throws a redirect as an error. */
 const leadsTo = (work: Promise<unknown>): Promise<string> =>
@@ -80,25 +84,24 @@ describe("its login at an OpenID provider", () => {
   beforeAll(() => {
     const { issuer, clientId, clientSecret } = provider;
     const settings = { LOGIN_ISSUER: issuer, LOGIN_CLIENT_ID: clientId, LOGIN_CLIENT_SECRET: clientSecret };
-    Object.entries({ SHOP_URL: home, ...settings }).forEach(([name, value]) => vi.stubEnv(name, value));
+    Object.entries({ APP_URL: home, ...settings }).forEach(([name, value]) => vi.stubEnv(name, value));
     const cluster = globalThis.fetch;
     vi.stubGlobal("fetch", (url: string | URL, init?: RequestInit) =>
       (String(url).startsWith(issuer) ? provider.fetch : cluster)(url, init),
     );
     reader.follow("## The first login", "## Log in with Auth0");
-    reader.follow("## Log in with Auth0", "## React without");
-    const login = example("next-shop/lib/login.ts");
-    const offline = login
-      .replace('scope: "openid email"', 'scope: "openid email offline_access"')
-      .replace('prompt: "login"', 'prompt: "login consent"');
-    reader.write("lib/login.ts", offline);
+    for (const route of ["app/login/callback/route.ts", "app/logout/route.ts"]) reader.write(route, shown(route));
+    reader.follow("## Use the provider with your own", "## React without");
+    const parameters = /authorizationParameters: .*/.exec(reader.text)![0];
+    reader.write("lib/login.ts", withOptions(parameters.replace(" }", ', prompt: "login consent" }')));
     reader.compile();
   });
 
   /** Opens a route, and returns the address to which it redirects. */
-  const open = async (path: string, url: string): Promise<string> => {
-    const { GET } = await reader.load(path);
-    return leadsTo(browser.act(() => GET(new Request(new URL(url, home)))));
+  const open = async (path: string, url: string, name = "GET"): Promise<string> => {
+    const handler = (await reader.load(path))[name];
+    const response: Response = await browser.act(() => handler(new Request(new URL(url, home))));
+    return response.headers.get("location")!.replace(home, "");
   };
   const begin = (more = ""): Promise<string> =>
     open("app/login/start/route.ts", `/login/start?return_to=/account${more}`);
@@ -150,14 +153,14 @@ describe("its login at an OpenID provider", () => {
     const log = watchLog("warn");
     const landing = await finish((await beginAsThief(seconds, query)).href);
     expect(landing).toMatch(page);
-    expect(log().includes("ALWAYS_ASK_FOR_PASSWORD")).toBe(landing.includes("problem=age"));
+    expect(log().includes("alwaysAskForPassword")).toBe(landing.includes("problem=age"));
   });
 
   test("is rejected without auth_time", async () => {
     const [log, url] = [watchLog("warn"), await beginAsThief(0)];
     url.searchParams.delete("max_age");
     expect(await finish(url.href)).toMatch("problem=age");
-    expect(log()).toMatch("auth_time is missing: see ALWAYS_ASK_FOR_PASSWORD");
+    expect(log()).toMatch("auth_time is missing: see alwaysAskForPassword");
   });
 
   test("can't be backdated in its cookie", async () => {
@@ -179,26 +182,24 @@ describe("its login at an OpenID provider", () => {
 
   test("names Auth0's switch if the provider has no logout endpoint", async () => {
     const [log, { POST }] = [watchLog("warn"), await reader.load("app/logout/route.ts")];
+    vi.setSystemTime(Date.now() + 2 * 3600_000); // the metadata from earlier tests has expired
+    onTestFinished(() => void vi.useRealTimers());
     const usual = globalThis.fetch;
     onTestFinished(() => void vi.stubGlobal("fetch", usual));
     vi.stubGlobal("fetch", async (url: string | URL, init?: RequestInit) =>
       String(url).startsWith(provider.issuer) ? Response.json({ issuer: provider.issuer }) : usual(url, init),
     );
-    expect((await browser.act(() => POST())).headers.get("location")).toBe(`${home}/`);
+    expect((await browser.fetch(POST, "", { method: "POST" })).headers.get("location")).toBe(`${home}/`);
     expect(log()).toMatch("RP-Initiated Logout End Session Endpoint Discovery");
   });
 
   test("with single sign-on, needs no password and does not count as recent", async () => {
-    reader.write("lib/sso.ts", example("next-shop/lib/login.ts").replace("boolean = true", "boolean = false"));
-    for (const step of ["start", "callback"]) {
-      const route = reader.text.split(`// app/login/${step}/route.ts\n`)[1]!.split("```")[0]!;
-      reader.write(`app/sso/${step}.ts`, route.replace("@/lib/login", "@/lib/sso"));
-    }
+    reader.write("lib/sso.ts", withOptions("alwaysAskForPassword: false,"));
     reader.compile();
     await finish(await begin(), "ada");
     const loginTime = async (): Promise<string> => {
-      const back = await provider.visit(atProvider, await open("app/sso/start.ts", "/?return_to=/account"));
-      expect(await open("app/sso/callback.ts", back)).toBe("/account");
+      const back = await provider.visit(atProvider, await open("lib/sso.ts", "/?return_to=/account", "loginHandler"));
+      expect(await open("lib/sso.ts", back, "callbackHandler")).toBe("/account");
       const { auth } = await reader.load("lib/session.ts");
       return (await browser.render(() => auth())).auth.time;
     };
@@ -210,11 +211,9 @@ describe("its login at an OpenID provider", () => {
   });
 
   test("gives the server an access token, which is renewed once, and which the browser cannot read", async () => {
-    const callback = reader.text.split("// app/login/callback/route.ts\n")[1]!.split("const accept")[0]!;
-    const accept = /async function accept[^`]*/.exec(reader.text)![0];
-    reader.write("app/with-tokens/route.ts", callback.replace("{ signIn }", "{ setProviderTokens, signIn }") + accept);
+    reader.write("lib/with-tokens.ts", withOptions(/authorizationParameters: [^`]*/.exec(reader.text)![0]));
     reader.compile();
-    await open("app/with-tokens/route.ts", await provider.visit(atProvider, await begin(), "ada"));
+    await open("lib/with-tokens.ts", await provider.visit(atProvider, await begin(), "ada"), "callbackHandler");
     const first = await token();
     expect(await token()).toBe(first);
     vi.setSystemTime(Date.now() + 59 * 60_000);
@@ -229,11 +228,8 @@ describe("its login at an OpenID provider", () => {
 
   test("steps up the session with the callback from the reference", async () => {
     const reference = readFileSync(new URL("../../../../docs/javascript.md", import.meta.url), "utf8");
-    const shown = (file: string): string => reader.text.split(`// ${file}\n`)[1]!.split("```")[0]!;
-    const imports = '{ auth, signIn, stepUp } from "@/lib/step-up"'; // lib/session.ts is already loaded
-    const callback = shown("app/login/callback/route.ts").replace('{ signIn } from "@/lib/session"', imports);
-    reader.write("lib/step-up.ts", `${shown("lib/session.ts")}export const { stepUp } = sessions;`);
-    reader.write("app/step-up/route.ts", callback.split("const accept")[0] + /async function accept[^`]*/.exec(reference)![0]);
+    const accept = withOptions(/async accept\([^`]*/.exec(reference)![0].replace('"org_acme"', "undefined"));
+    reader.write("lib/step-up.ts", `import { redirect } from "next/navigation";\n${accept}`);
     reader.compile();
     const { auth } = await reader.load("lib/session.ts");
 
@@ -241,7 +237,7 @@ describe("its login at an OpenID provider", () => {
     const before = await browser.render(() => auth());
     vi.setSystemTime(Date.now() + 10 * 60_000);
     const back = await provider.visit(atProvider, await begin("&max_age=0"), "ada");
-    expect(await open("app/step-up/route.ts", back)).toBe("/account");
+    expect(await open("lib/step-up.ts", back, "callbackHandler")).toBe("/account");
     const after = await browser.render(() => auth());
     expect([after.id, after.auth.time > before.auth.time]).toEqual([before.id, true]);
     vi.useRealTimers();
@@ -250,7 +246,7 @@ describe("its login at an OpenID provider", () => {
   test("ends with the session, and the session with the login", async () => {
     await finish(await begin(), "ada");
     const { POST } = await reader.load("app/logout/route.ts");
-    const end: Response = await browser.act(() => POST());
+    const end: Response = await browser.fetch(POST, "", { method: "POST" });
     await expect(token()).rejects.toMatchObject({ code: "session_invalid" });
     expect(end.headers.get("location")).toContain("id_token_hint=ey");
     expect(await provider.logOut(atProvider, end.headers.get("location")!)).toBe(`${home}/`);

@@ -14,6 +14,7 @@ import type { Device, Holdfast, HoldfastOptions, Items, Login, SessionById, User
 import type { HoldfastStoreOptions, StoreOptions } from "@holdfast/node/express-session";
 import type { Visit, WebHoldfast, WebOptions } from "@holdfast/node/routes";
 import type { NextOptions, NextSessions } from "@holdfast/next";
+import type { LoginHandlers, LoginOptions } from "@holdfast/next/oidc";
 import type { Auth, Devices, Impersonation, SessionState, StepUp, Subscription, Tenant } from "@holdfast/react";
 type SessionFunctions = Omit<Visit, "finish">;
 type OwnWebOptions = Omit<WebOptions, keyof HoldfastOptions>;

@@ -18,6 +18,8 @@ export class Provider {
   readonly issuer = issuer;
   readonly clientId = "shop";
   readonly clientSecret = "secret";
+  /** Pads the signature of shorter ID tokens. openid-client doesn't check it. */
+  idTokenBytes = 0;
   readonly #provider: OpenIdProvider;
   readonly fetch: typeof globalThis.fetch;
 
@@ -41,6 +43,11 @@ export class Provider {
       fetch: (url, options) => globalThis.fetch(url, options),
     });
     this.#provider.proxy = true;
+    this.#provider.use(async (context, next) => {
+      await next();
+      const tokens = context.body as { id_token?: string } | undefined;
+      if (tokens?.id_token) tokens.id_token = tokens.id_token.padEnd(this.idTokenBytes, "A");
+    });
     this.#provider.use(async (context, next) => {
       if (!context.path.startsWith("/form/")) {
         return next();

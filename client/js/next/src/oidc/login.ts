@@ -1,0 +1,94 @@
+// The first step: sends the browser to the provider.
+import { cookies } from "next/headers.js";
+import * as oidc from "openid-client";
+import type { Handler } from "../handlers.js";
+import type { NextSessions } from "../holdfast.js";
+import { loginParameters, removeBasePath, returnPath, signInAddress } from "../return-path.js";
+import { nonceOf, readHint, storeAttempt, type Attempt, type Jar } from "./cookies.js";
+import { extraParameters, settingsOf, type LoginOptions, type Settings } from "./options.js";
+import type { Provider } from "./provider.js";
+import { empty, plainPage, redirect, reject } from "./responses.js";
+
+export function loginHandler(sessions: NextSessions<object>, options: LoginOptions, provider: Provider): Handler {
+  return async (request) => {
+    const jar = await cookies(); // comes first, because it stops Next.js from prerendering the route without options
+    // After a success, the browser would reuse this response when the visitor follows the link.
+    if (isBrowsersPrefetch(request)) return empty(403);
+    // After an empty response, the router of Next.js loads the whole page if the visitor has clicked.
+    if (isBackgroundRequest(request)) return empty(204);
+
+    const settings = settingsOf(sessions, options);
+    const url = new URL(request.url);
+    // Beginning again would trap a user who has canceled, and loop if the provider rejects logins without asking.
+    if (url.searchParams.get("problem")) return plainPage(settings, url);
+    if (mayUndoLogout(url, jar, settings)) return plainPage(settings, url);
+
+    const extra = await extraParameters(request, options);
+    const attempt: Attempt = {
+      checks: { pkceCodeVerifier: oidc.randomPKCECodeVerifier(), expectedState: oidc.randomState() },
+      returnTo: returnPath(url),
+      wanted: loginParameters(url),
+      began: Date.now(),
+    };
+    try {
+      const parameters = await parametersOf(attempt, extra, settings);
+      const address = oidc.buildAuthorizationUrl(await provider.discover(settings), parameters);
+      storeAttempt(jar, settings, attempt);
+      return redirect(address.href);
+    } catch (error) {
+      console.error("cannot begin a login:", error);
+      return reject(settings, "failed", attempt.returnTo);
+    }
+  };
+}
+
+const isBrowsersPrefetch = ({ headers }: Request): boolean =>
+  /prefetch/.test(headers.get("sec-purpose") ?? headers.get("purpose") ?? "");
+
+/** Reports whether no visitor will see the response. The router of Next.js fetches a link before and after a click. */
+function isBackgroundRequest({ method, headers }: Request): boolean {
+  // A page load through a service worker may look like a `fetch`, but asks for HTML.
+  const isFetch = headers.get("sec-fetch-dest") === "empty" && !headers.get("accept")?.includes("text/html");
+  return isFetch || method === "HEAD" || headers.has("rsc") || headers.has("next-router-prefetch");
+}
+
+/**
+ * Reports whether this request may come from an open tab whose session has just ended. Such a tab goes to the sign-in
+ * page by itself, and with single sign-on, the provider would let it in again without asking.
+ */
+function mayUndoLogout(url: URL, jar: Jar, settings: Settings): boolean {
+  const isStepUp = Object.keys(loginParameters(url)).length > 0;
+  if (settings.alwaysAsks || isStepUp || url.searchParams.has("clicked")) return false;
+  // The login sets the hint. A cookie that only the logout sets would miss "log out everywhere" on another device.
+  const hasBeenLoggedIn = readHint(jar) !== undefined;
+  return hasBeenLoggedIn && isSignInPage(url, settings);
+}
+
+function isSignInPage(url: URL, { appUrl, signInPath }: Settings): boolean {
+  const page = new URL(signInAddress(signInPath), appUrl);
+  const pathOf = ({ pathname }: URL): string => removeBasePath(pathname).replace(/\/$/, "");
+  return page.origin === new URL(appUrl).origin && pathOf(page) === pathOf(url);
+}
+
+/** Returns the parameters for the provider. A later line overrides an earlier one. */
+async function parametersOf(
+  attempt: Attempt,
+  extra: Record<string, string>,
+  settings: Settings,
+): Promise<Record<string, string>> {
+  return {
+    ...(settings.alwaysAsks && { prompt: "login" }),
+    ...extra, // replaces the prompt, because Entra rejects a list of them
+    // Providers must say when the user has authenticated only if a request has max_age. This value is longer than any
+    // session, so nobody has to enter a password because of it.
+    max_age: String(400 * 86_400),
+    ...attempt.wanted,
+    ...(settings.alwaysAsks && { max_age: "0" }), // some providers honor only this, and others only the prompt
+    redirect_uri: settings.redirectUri,
+    scope: [...new Set(["openid", ...(extra.scope ?? "email").split(" ")])].join(" "),
+    state: attempt.checks.expectedState,
+    nonce: nonceOf(attempt, settings),
+    code_challenge: await oidc.calculatePKCECodeChallenge(attempt.checks.pkceCodeVerifier),
+    code_challenge_method: "S256",
+  };
+}
