@@ -31,11 +31,11 @@ export async function launch(dir, start) {
  */
 export async function startStandIns(processes, port, webhookPath) {
   const at = (offset) => `http://127.0.0.1:${port + offset}`;
-  const { LOGIN_ISSUER, LOGIN_CLIENT_ID } = process.env;
+  const { LOGIN_ISSUER, LOGIN_CLIENT_ID, LOGIN_CLIENT_SECRET = "development-login" } = process.env;
   if (LOGIN_ISSUER && !LOGIN_CLIENT_ID) throw new Error("Set LOGIN_CLIENT_ID to the app's client ID at your provider.");
   const env = {
     SHOP_URL: `http://localhost:${port}`,
-    ...(!LOGIN_ISSUER && { LOGIN_ISSUER: at(1), LOGIN_CLIENT_ID: "shop", LOGIN_CLIENT_SECRET: "development-login" }),
+    ...(!LOGIN_ISSUER && { LOGIN_ISSUER: at(1), LOGIN_CLIENT_ID: "shop", LOGIN_CLIENT_SECRET }),
     PAYMENT_URL: at(2),
     PAYMENT_KEY: "development-payment",
     PAYMENT_WEBHOOK_SECRET: "development-webhook",

@@ -10,7 +10,3 @@ test("the guide's code is the example's", () => {
     expect(unindent(read(`examples/next-django/${part}/${path}`))).toContain(unindent(code));
   }
 });
-
-test("the OpenID Connect code is the shop's", () => {
-  expect(read("examples/next-django/web/lib/login.ts")).toBe(read("examples/next-shop/lib/login.ts"));
-});

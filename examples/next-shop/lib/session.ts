@@ -11,11 +11,11 @@ export interface ShopData {
   newsletter?: boolean;
 }
 
-const shop = createHoldfast<ShopData>({
+export const sessions = createHoldfast<ShopData>({
   signInPath: "/sign-in",
   stepUpPath: "/login", // the sign-in page sends signed-in customers to their account
   browserWritable: ["grind", "newsletter"],
   rotate: true,
 });
-export const { auth, protect, updateSession, updateUser, signIn, signOut, handlers, refreshHandlers, holdfast } = shop;
-export const { requireFresh, stepUp, impersonate, userProxy } = shop;
+export const { auth, protect, updateSession, updateUser, signIn, signOut, handlers, refreshHandlers, holdfast } = sessions;
+export const { requireFresh, stepUp, impersonate, userProxy } = sessions;

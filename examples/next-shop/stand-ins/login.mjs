@@ -1,13 +1,14 @@
 // The login provider of this example: the npm package oidc-provider. Any email address logs in without a password, so
 // never use this configuration elsewhere. README.md says how to use another provider.
 //
-// Environment variables: PORT, SHOP_URL, LOGIN_CLIENT_ID, LOGIN_CLIENT_SECRET
+// Environment variables: PORT, SHOP_URL, LOGIN_CLIENT_ID, LOGIN_CLIENT_SECRET (empty for a public client), and
+// WITHOUT_LOGOUT (for a provider that has no logout endpoint)
 import { randomUUID } from "node:crypto";
 import { text } from "node:stream/consumers";
 import { interactionPolicy, Provider } from "oidc-provider";
 import { page } from "./page.mjs";
 
-const { PORT, SHOP_URL, LOGIN_CLIENT_ID, LOGIN_CLIENT_SECRET } = process.env;
+const { PORT, SHOP_URL, LOGIN_CLIENT_ID, LOGIN_CLIENT_SECRET, WITHOUT_LOGOUT } = process.env;
 
 const form = page(
   "Sign in",
@@ -36,7 +37,7 @@ const provider = new Provider(`http://127.0.0.1:${PORT}`, {
   clients: [
     {
       client_id: LOGIN_CLIENT_ID,
-      client_secret: LOGIN_CLIENT_SECRET,
+      ...(LOGIN_CLIENT_SECRET ? { client_secret: LOGIN_CLIENT_SECRET } : { token_endpoint_auth_method: "none" }),
       grant_types: ["authorization_code", "refresh_token"],
       redirect_uris: [`${SHOP_URL}/login/callback`],
       post_logout_redirect_uris: [`${SHOP_URL}/`],
@@ -58,6 +59,7 @@ const provider = new Provider(`http://127.0.0.1:${PORT}`, {
   features: {
     devInteractions: { enabled: false },
     rpInitiatedLogout: {
+      enabled: !WITHOUT_LOGOUT,
       logoutSource(ctx, form) {
         const yes = `<button form="op.logoutForm" name="logout" value="yes">Log out</button>`;
         ctx.body = page("Log out", `${form}${yes}<script>document.querySelector("button").click()</script>`).body;

@@ -1,6 +1,6 @@
+import { problems } from "@holdfast/next/oidc";
 import { redirect } from "next/navigation";
 import type { ReactNode } from "react";
-import { problems } from "@/lib/login";
 import { auth } from "@/lib/session";
 
 export default async function Home({ searchParams }: PageProps<"/">): Promise<ReactNode> {

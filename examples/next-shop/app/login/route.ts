@@ -1,7 +1,1 @@
-import { redirect } from "next/navigation";
-import { beginLogin } from "@/lib/login";
-
-/** Link to this route with <a> or a form: a <Link> would begin a login whenever it is visible. */
-export async function GET(request: Request) {
-  redirect(await beginLogin(request.url, "/sign-in"));
-}
+export { loginHandler as GET } from "@/lib/login";

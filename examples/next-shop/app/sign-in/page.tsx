@@ -1,6 +1,6 @@
+import { problems } from "@holdfast/next/oidc";
 import Link from "next/link";
 import { redirect } from "next/navigation";
-import { problems } from "@/lib/login";
 import { auth } from "@/lib/session";
 
 /** The page for signed-out visitors, to which proxy.ts and the protected pages redirect, and for logins that failed. */

@@ -1,5 +1,1 @@
-import { logOut } from "@/lib/login";
-
-export async function POST() {
-  return Response.redirect(await logOut(), 303);
-}
+export { logoutHandler as POST } from "@/lib/login";
