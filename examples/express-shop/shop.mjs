@@ -37,13 +37,16 @@ let providerKeys;
 
 /** Discovers the provider on first use, so the shop can start while the provider is down. */
 async function provider() {
-  const execute = LOGIN_ISSUER.startsWith("http:") ? [oidc.allowInsecureRequests] : [];
+  // openid-client trusts the connection, and doesn't check the ID token's signature. So only this machine may use HTTP.
+  const isLocal = /^((.+\.)?localhost|127(\.\d+){3}|\[::1\])$/.test(new URL(LOGIN_ISSUER).hostname);
+  const execute = isLocal ? [oidc.allowInsecureRequests] : [];
   discovered ??= await oidc.discovery(new URL(LOGIN_ISSUER), LOGIN_CLIENT_ID, LOGIN_CLIENT_SECRET, undefined, { execute });
   return discovered;
 }
 
 /** Redirects to the provider, remembering the requested page. */
 async function logIn(request, response) {
+  if (request.get("sec-purpose")) return response.sendStatus(403); // a prefetch; the browser asks again after a click
   const [verifier, state, nonce] = [oidc.randomPKCECodeVerifier(), oidc.randomState(), oidc.randomNonce()];
   const url = oidc.buildAuthorizationUrl(await provider(), {
     redirect_uri: `${SHOP_URL}/login/callback`,
@@ -92,11 +95,12 @@ app.get("/login/callback", async (request, response, next) => {
 
 /** Also logs out of the provider, so the next login requires a password. */
 app.post("/logout", async (request, response) => {
+  if (["cross-site", "same-site"].includes(request.get("sec-fetch-site"))) return response.sendStatus(403);
   const { idToken } = request.session;
   await new Promise((resolve, reject) => request.session.destroy((error) => (error ? reject(error) : resolve())));
   const config = await provider();
   if (!config.serverMetadata().end_session_endpoint) return response.redirect("/"); // Google has no logout endpoint
-  const hint = idToken && { id_token_hint: idToken };
+  const hint = idToken?.length <= 3000 && { id_token_hint: idToken }; // by default, nginx rejects headers over 4 KiB
   response.redirect(oidc.buildEndSessionUrl(config, { post_logout_redirect_uri: `${SHOP_URL}/`, ...hint }).href);
 });
 

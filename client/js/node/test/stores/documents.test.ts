@@ -124,6 +124,14 @@ test.each([true, false])("examples/express-shop logs in and out with a provider 
   await provider.logOut(laptop);
   expect(await see(laptop), "logged out at the provider").toContain(issuer);
   expect(await see(phone), "another login of the same user").toContain("You are logged in.");
+  const forged = await phone.ask(site, `${home}/logout`, {}, { headers: { "Sec-Fetch-Site": "same-site" } });
+  expect([forged.status, await see(phone)]).toEqual([403, expect.stringContaining("You are logged in.")]);
+  const prefetch = await laptop.ask(site, `${home}/account`, undefined, { headers: { "Sec-Purpose": "prefetch" } });
+  expect([prefetch.status, prefetch.headers.getSetCookie()]).toEqual([403, []]);
+  provider.idTokenBytes = 3001;
+  const long = await logIn("grace");
+  provider.idTokenBytes = 0;
+  expect((await ask(long, "/logout", {})).headers.get("location")).toMatch(/session\/end\?(?!.*id_token_hint)/);
   const end = (await ask(phone, "/logout", {})).headers.get("location")!;
   expect(await provider.logOut(phone, end)).toBe(`${home}/`);
   const cancelled = await back(phone, await provider.visit(phone, await see(phone)));
