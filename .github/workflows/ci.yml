@@ -30,7 +30,7 @@ jobs:
 
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 180 # without caches, it first installs and compiles everything
     container:
       image: golang:1.26-bookworm
       # Tests create network namespaces and mount disks. They also kill processes, whose children need an init to reap them.
