@@ -182,7 +182,7 @@ func (f figures) ourLives(quantity func(results.Life) float64) []float64 {
 func (f figures) visitCPU() float64 { return math.Ceil(slices.Max(f.ourLives(lifeCPU))) }
 
 // The calls of a page load in a browser, without and with 30 prefetched links. The example's browser test pins the first.
-const dashboardCalls, prefetchingCalls, loadsPerVisit = 8, 45, 20
+const dashboardCalls, prefetchingCalls, loadsPerVisit = 6, 40, 20
 
 // callCPU returns what one of the dashboard's calls costs the nodes, in milliseconds.
 func (f figures) callCPU() float64 {
