@@ -33,6 +33,8 @@ type sizes struct {
 	turns                  int           // into which the time of a cell is divided
 	warmUps, pageTurns     int           // of each page with each store
 	pairs                  int           // number of requests with each kind of invalid token
+	userStep               int           // by which the row capacity changes its active users
+	realMinute             time.Duration // how long a user's minute lasts in that row
 	lives                  float64       // logins per second of the row life
 	minute                 time.Duration // how long a user's minute lasts in that row
 	idle                   time.Duration // the idle timeout in that row
@@ -44,11 +46,11 @@ type sizes struct {
 var (
 	fullSizes = sizes{
 		few: 10_000, some: 100_000, many: 1_000_000, large: 3_000_000, active: 2000, users: 300, repeats: 10, peerKills: 5, turns: 5, warmUps: 2, pageTurns: 7, pairs: 10_000, lives: 60, minute: 4 * time.Second, idle: 12 * time.Second,
-		cell: 5 * time.Second, baseline: 10 * time.Second, election: time.Second,
+		cell: 5 * time.Second, baseline: 10 * time.Second, election: time.Second, userStep: 2500, realMinute: time.Minute,
 	}
 	smokeSizes = sizes{
 		few: 500, some: 2_000, many: 5_000, large: 5_000, active: 100, users: 40, repeats: 1, peerKills: 1, turns: 1, pageTurns: 1, pairs: 200, lives: 5, minute: 200 * time.Millisecond, idle: 4 * time.Second,
-		cell: 100 * time.Millisecond, baseline: time.Second, election: 50 * time.Millisecond,
+		cell: 100 * time.Millisecond, baseline: time.Second, election: 50 * time.Millisecond, userStep: 1, realMinute: 300 * time.Millisecond,
 	}
 )
 
@@ -91,6 +93,9 @@ func parseFlags(args []string) (config, error) {
 	if cfg.rows, err = selectRows(rows); err != nil {
 		faults = append(faults, fmt.Errorf("-rows: %w", err))
 	}
+	if rows == "" && !cfg.quick { // a full run of this row takes 20 minutes
+		cfg.rows = slices.DeleteFunc(cfg.rows, func(row string) bool { return row == capacityRow })
+	}
 	if cfg.runs < 1 || cfg.large < 0 {
 		faults = append(faults, errors.New("-runs and -large must be positive"))
 	}
@@ -117,7 +122,7 @@ func defaultDir(quick bool) string {
 
 // rowNames returns the names that the flag -rows accepts.
 func rowNames() []string {
-	names := []string{lifeRow, peerFailoverRow}
+	names := []string{lifeRow, capacityRow, peerFailoverRow}
 	for _, c := range slices.Concat(cells, redisCells, checkCells) {
 		names = append(names, c.name)
 	}

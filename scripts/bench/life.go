@@ -25,7 +25,7 @@ const (
 	visitMinutes     = 5
 	retentionMinutes = 2 // of events, for the store that removes them
 	visitRequests    = 52
-	updateEvery      = 18 // so a visit has 2 updates and 50 reads
+	visitUpdates     = 2 // the other requests are reads
 )
 
 // The browser that makes every visit.
@@ -41,6 +41,12 @@ type visit struct {
 	sample  load.Sample
 	token   string
 	renewed time.Time // when a peer's client last renewed the TTL
+	due     time.Time // of the current request
+
+	// The row capacity also needs these.
+	node  int    // that the visit uses until it fails
+	index string // of the last write
+	reads int
 }
 
 // visited is a store as an application uses it.
@@ -127,7 +133,7 @@ func (b *bench) live(ctx context.Context, s lifeStore, run uint64) (life results
 		return life, err
 	}
 	syscall.Sync() // what earlier runs have left in the page cache must not count for this one
-	users := crowd{store: s, minute: b.minute, samples: load.NewSamples(run<<32, 0)}
+	users := crowd{store: s, steps: visitRequests, minute: b.minute, samples: load.NewSamples(run<<32, 0)}
 	visiting, leave := context.WithCancelCause(ctx)
 	defer leave(nil)
 	users.running.Go(func() { users.arrive(visiting, leave, b.lives, run) })
@@ -168,6 +174,7 @@ func (b *bench) live(ctx context.Context, s lifeStore, run uint64) (life results
 // crowd is the users of one run.
 type crowd struct {
 	store   lifeStore
+	steps   uint64 // a visit's requests between its login and its logout
 	minute  time.Duration
 	samples *load.Samples
 	running sync.WaitGroup
@@ -192,8 +199,8 @@ func (c *crowd) arrive(ctx context.Context, fail context.CancelCauseFunc, perSec
 }
 
 func (c *crowd) visit(ctx context.Context, v *visit, began time.Time) error {
-	const last = visitRequests + 1
-	for step := range uint64(last + 1) {
+	last, updateEvery := c.steps+1, c.steps/(visitUpdates+1)+1
+	for step := range last + 1 {
 		send := c.store.read
 		switch {
 		case step == 0:
@@ -206,8 +213,8 @@ func (c *crowd) visit(ctx context.Context, v *visit, began time.Time) error {
 		case step%updateEvery == 0:
 			send = func(ctx context.Context, v *visit) error { return c.store.update(ctx, v, 1_000_000_000+step) }
 		}
-		due := began.Add(visitMinutes * c.minute * time.Duration(step) / last)
-		if err := harness.Pause(ctx, time.Until(due)); err != nil {
+		v.due = began.Add(visitMinutes * c.minute * time.Duration(step) / time.Duration(last))
+		if err := harness.Pause(ctx, time.Until(v.due)); err != nil {
 			return err
 		}
 		if err := c.send(ctx, v, send); err != nil {
@@ -237,15 +244,18 @@ func (c *crowd) checkExpired(ctx context.Context) error {
 	return nil
 }
 
-// metric returns the value of a metric without labels.
-func metric(ctx context.Context, adminAddr, name string) (value float64, err error) {
-	metrics, err := download(ctx, adminAddr, "/metrics")
+// metrics returns the values of metrics without labels.
+func metrics(ctx context.Context, adminAddr string, names ...string) ([]float64, error) {
+	page, err := download(ctx, adminAddr, "/metrics")
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	_, text, _ := strings.Cut(string(metrics), "\n"+name+" ")
-	if _, err := fmt.Sscan(text, &value); err != nil {
-		return 0, fmt.Errorf("the metrics of %s lack %s: %w", adminAddr, name, err)
+	values := make([]float64, len(names))
+	for i, name := range names {
+		_, text, _ := strings.Cut(string(page), "\n"+name+" ")
+		if _, err := fmt.Sscan(text, &values[i]); err != nil {
+			return nil, fmt.Errorf("the metrics of %s lack %s: %w", adminAddr, name, err)
+		}
 	}
-	return value, nil
+	return values, nil
 }

@@ -38,12 +38,23 @@ func (b *bench) startVisitedCluster(ctx context.Context, name, bin string, args 
 	return s, c.awaitIdle(ctx)
 }
 
-func (c visitedCluster) login(ctx context.Context, v *visit) error {
-	body := fmt.Appendf(v.sample.AppendOwner([]byte{'{'}), `,"data":%s,"idle_timeout":%q}`, v.sample.Data, c.idle)
-	response, err := c.send(ctx, v, http.MethodPost, "create", body)
+func loginBody(v *visit, idle time.Duration) []byte {
+	return fmt.Appendf(v.sample.AppendOwner([]byte{'{'}), `,"data":%s,"idle_timeout":%q}`, v.sample.Data, idle)
+}
+
+func updateBody(step uint64) []byte {
+	return fmt.Appendf(nil, `{"needs_onboarding":false,"step":%d,"subscription_plan":"professional"}`, step)
+}
+
+func tokenIn(response []byte) string {
 	_, rest, _ := bytes.Cut(response, []byte(`"token":"`))
 	token, _, _ := bytes.Cut(rest, []byte{'"'})
-	v.token = string(token)
+	return string(token)
+}
+
+func (c visitedCluster) login(ctx context.Context, v *visit) error {
+	response, err := c.send(ctx, v, http.MethodPost, "create", loginBody(v, c.idle))
+	v.token = tokenIn(response)
 	return err
 }
 
@@ -53,8 +64,7 @@ func (c visitedCluster) read(ctx context.Context, v *visit) error {
 }
 
 func (c visitedCluster) update(ctx context.Context, v *visit, step uint64) error {
-	patch := fmt.Appendf(nil, `{"needs_onboarding":false,"step":%d,"subscription_plan":"professional"}`, step)
-	_, err := c.send(ctx, v, http.MethodPatch, "current", patch)
+	_, err := c.send(ctx, v, http.MethodPatch, "current", updateBody(step))
 	return err
 }
 

@@ -5,12 +5,13 @@
 //
 //   - A page (pages.go) is a request to a web application, with its sessions in Holdfast, Redis, or PostgreSQL.
 //   - A session's whole life (life.go) is a steady load of visits, from the login to the logout or the expiry.
+//   - The capacity (capacity.go) is how many such visits of Next.js with Django a cluster carries at once, with their event streams.
 //   - A cell (cells.go) is a load of one kind, such as 64 clients that create sessions. It is measured with a normal and with
 //     a large store, and with the peers NATS and Redis (peers.go).
 //   - The Redis port (redisport.go) is compared with redis-server, and forward authentication (forwardauth.go) with oauth2-proxy.
 //   - A scenario (scenarios.go) is an event, such as a restart. Peers lose their leaders in peerfailover.go.
 //
-// Package load sends all requests. The program is a module of its own, so that the server's go.mod does not name the client
+// Package load sends most requests. The program is a module of its own, so that the server's go.mod does not name the client
 // libraries of the peers. It ends all processes that it started. On Linux the kernel ends them even if this program is
 // killed.
 package main
@@ -63,11 +64,16 @@ func (b *bench) run(ctx context.Context) (err error) {
 		b.say("smoke run with small stores: its figures are meaningless")
 	}
 	// The cells come last, because the peers run until the end of the program.
-	for _, measure := range []func(context.Context) error{b.measurePages, b.measureLives, b.measureScenarios, b.measurePeerFailovers, b.measureRedisPort, b.measureCheck, b.measureCells} {
+	for _, measure := range []func(context.Context) error{b.measurePages, b.measureLives, b.measureCapacity, b.measureScenarios, b.measurePeerFailovers, b.measureRedisPort, b.measureCheck, b.measureCells} {
 		if err := measure(ctx); err != nil {
 			return err
 		}
 	}
+	return b.save()
+}
+
+// save writes the results so far, if the flag -record names a file.
+func (b *bench) save() error {
 	if b.record == "" {
 		return nil
 	}

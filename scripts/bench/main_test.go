@@ -38,8 +38,20 @@ func TestBench_MeasuresEveryRowOnRealNodes(t *testing.T) {
 	}
 	var recorded results.Bench
 	must.Do(t, results.Read(cfg.record, &recorded))
-	if n := strings.Count(out.String(), "\n"); len(recorded.Pages)+len(recorded.Lives)+len(recorded.Cells)+len(recorded.Events) != n || recorded.Commit != "abc" || !strings.Contains(recorded.Versions["redis"], "v=") {
+	if n := strings.Count(out.String(), "\n"); len(recorded.Pages)+len(recorded.Lives)+len(recorded.Loads)+len(recorded.Cells)+len(recorded.Events) != n || recorded.Commit != "abc" || !strings.Contains(recorded.Versions["redis"], "v=") {
 		t.Errorf("%d results were printed, and the file has %+v", n, recorded)
+	}
+	if run := recorded.Loads[0]; run.PerSecond == 0 {
+		t.Errorf("the row capacity made no calls: %+v", run)
+	}
+}
+
+func TestParseFlags_RunsTheFullCapacityOnlyByName(t *testing.T) {
+	for args, want := range map[string]bool{"": false, "-quick": true, "-rows capacity": true} {
+		cfg := must.Get(parseFlags(strings.Fields(args)))(t)
+		if got := slices.Contains(cfg.rows, capacityRow); got != want {
+			t.Errorf("with %q, the row is selected: %t", args, got)
+		}
 	}
 }
 

@@ -72,11 +72,11 @@ func (b *bench) measureHeap(ctx context.Context, c *cluster) error {
 	}
 	greatest := 0.
 	for _, addr := range c.adminAddrs {
-		heap, err := metric(ctx, addr, "go_memstats_heap_inuse_bytes")
+		heap, err := metrics(ctx, addr, "go_memstats_heap_inuse_bytes")
 		if err != nil {
 			return err
 		}
-		greatest = max(greatest, heap)
+		greatest = max(greatest, heap[0])
 	}
 	b.report("heap", fmt.Sprintf("%.0f MiB", greatest/(1<<20)), fmt.Sprintf("Go heap of a node with %d sessions", b.many))
 	return nil

@@ -64,6 +64,7 @@ type Bench struct {
 	Versions map[string]string `json:"versions,omitempty"` // of the other programs that were measured
 	Pages    []Page            `json:"pages,omitempty"`
 	Lives    []Life            `json:"lives,omitempty"`
+	Loads    []Load            `json:"loads,omitempty"`
 	Cells    []Cell            `json:"cells,omitempty"`
 	Events   []Event           `json:"events,omitempty"`
 }
@@ -77,6 +78,48 @@ type Life struct {
 	CPU     float64 `json:"cpu_us"`
 	Written float64 `json:"bytes_written"`
 	Disk    float64 `json:"disk_bytes"` // on one node after the run, per stored session
+}
+
+// Load is one run with a number of active users of Next.js with Django. Times are in microseconds.
+type Load struct {
+	Users        int     `json:"users"`
+	CallsPerPage int     `json:"calls_per_page"`
+	PerSecond    float64 `json:"per_second"`
+	Failed       int     `json:"failed"`
+	P50          float64 `json:"p50_us"`
+	P99          float64 `json:"p99_us"`
+	WriteP99     float64 `json:"write_p99_us"`
+	SendDelayP99 float64 `json:"send_delay_p99_us"` // the benchmark's own part of the latency
+	NodeCores    float64 `json:"node_cores"`        // of all nodes together
+	BenchCores   float64 `json:"bench_cores"`
+
+	// These are the highest values of any node.
+	OldestDue  float64 `json:"oldest_due_s"`
+	PeakHeap   float64 `json:"peak_heap_bytes"`
+	HeapGrowth float64 `json:"heap_growth"` // the peak in the second half, divided by that in the first
+
+	Streams         int64        `json:"streams"` // open at the end
+	StreamsBroken   int          `json:"streams_broken"`
+	StreamsRejected int          `json:"streams_rejected"`
+	Failover        LoadFailover `json:"failover"`
+}
+
+// Held reports whether the cluster carried the load before its leader was killed.
+func (l Load) Held() bool {
+	return l.Failed == 0 && l.P99 <= 50_000 && l.OldestDue < 10 && l.HeapGrowth <= 1.25
+}
+
+// LoadFailover is what the users of a Load observed while the leader was killed and restarted.
+type LoadFailover struct {
+	Failed          int     `json:"failed"`
+	Pause           float64 `json:"pause_us"` // without a successful call through the leader
+	Slowest         float64 `json:"slowest_call_us"`
+	StreamsBroken   int     `json:"streams_broken"`
+	StreamsRejected int     `json:"streams_rejected"`
+	StreamsReturned int     `json:"streams_returned"` // the visits of the other broken streams ended first
+	ReturnP50       float64 `json:"return_p50_us"`
+	ReturnMax       float64 `json:"return_max_us"`
+	LogoutsChecked  int     `json:"logouts_checked"`
 }
 
 // Cell is one run of one load with one store.

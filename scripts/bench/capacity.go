@@ -1,0 +1,172 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"os"
+	"runtime/debug"
+	"slices"
+	"time"
+
+	"github.com/holdfastdb/holdfast/internal/load"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
+	"github.com/holdfastdb/holdfast/internal/testing/results"
+)
+
+// The row capacity finds how many active users of Next.js with Django a cluster carries. docs/contributing/test-methods.md
+// describes the method.
+const capacityRow = "capacity"
+
+const (
+	loadsPerVisit  = 20 // of the example's dashboard
+	dashboardCalls = 6  // through the leader, for each load
+	warmUpMinutes  = visitMinutes + idleMinutes
+	heldMinutes    = 10
+	scrapeInterval = 2 * time.Second
+)
+
+// measureCapacity makes up to b.runs runs. It adds users while the cluster holds the load, or removes users until it does.
+func (b *bench) measureCapacity(ctx context.Context) error {
+	if !b.selected(capacityRow) {
+		return nil
+	}
+	// Each collection scans two stacks per user, which delays this program's requests.
+	defer debug.SetGCPercent(debug.SetGCPercent(800))
+	users := 3 * b.userStep
+	for range b.runs {
+		run, err := b.carry(ctx, users)
+		if err != nil {
+			return fmt.Errorf("%s with %d users: %w", capacityRow, users, err)
+		}
+		b.results.Loads = append(b.results.Loads, run)
+		b.print(capacityRow, fmt.Sprintf("%d users, held: %t", users, run.Held()), fmt.Sprintf("%+v", run))
+		if err := b.save(); err != nil { // a run is long, and the next one may be interrupted
+			return err
+		}
+		if run.Held() {
+			users += b.userStep
+		} else {
+			users -= b.userStep
+		}
+		if users == 0 || run.Held() != b.results.Loads[0].Held() {
+			break
+		}
+	}
+	return nil
+}
+
+// carry makes one run on a new cluster: the warm-up, the steady load, and the loss of the leader.
+func (b *bench) carry(ctx context.Context, users int) (results.Load, error) {
+	run := results.Load{Users: users, CallsPerPage: dashboardCalls}
+	c, err := b.startCluster(ctx, 0, harness.ClusterConfig{})
+	if err != nil {
+		return run, err
+	}
+	defer c.Kill()
+	visiting, leave := context.WithCancelCause(ctx)
+	app := newFrontend(visiting, c, b.realMinute)
+	visitors := crowd{store: lifeStore{visited: app}, steps: frontendRequests, minute: b.realMinute, samples: load.NewSamples(uint64(users), 0)}
+	perSecond := float64(users) / (visitMinutes * b.realMinute).Seconds()
+	visitors.running.Go(func() { visitors.arrive(visiting, leave, perSecond, uint64(users)) })
+
+	b.say("%d users: warming up", users)
+	err = harness.Pause(visiting, warmUpMinutes*b.realMinute)
+	if err == nil {
+		b.say("%d users: measuring", users)
+		err = b.measureSteadyLoad(visiting, app, &run)
+	}
+	if err == nil {
+		b.say("%d users: killing the leader", users)
+		run.Failover, err = b.loseLeader(visiting, app)
+	}
+	if visiting.Err() != nil {
+		err = context.Cause(visiting) // a lost login, or an interrupt
+	}
+	leave(nil)
+	visitors.running.Wait()
+	app.streams.Wait()
+	defer app.close()
+	if err != nil {
+		return run, err
+	}
+	run.Failover.LogoutsChecked, err = app.checkLogouts(ctx)
+	return run, err
+}
+
+// measureSteadyLoad watches the nodes for heldMinutes.
+func (b *bench) measureSteadyLoad(ctx context.Context, app *frontend, run *results.Load) error {
+	scrapes := max(2, int(heldMinutes*b.realMinute/scrapeInterval))
+	self := []int{os.Getpid()}
+	began, nodesCPU, ownCPU := time.Now(), cpuOf(app.pids()), cpuOf(self)
+	app.tally.take()
+	var peakHeap [2][nodeCount]float64 // in each half of the time
+	for scrape := range scrapes {
+		due := began.Add(heldMinutes * b.realMinute * time.Duration(scrape+1) / time.Duration(scrapes))
+		if err := harness.Pause(ctx, time.Until(due)); err != nil {
+			return err
+		}
+		for node, addr := range app.adminAddrs {
+			values, err := metrics(ctx, addr, "go_memstats_heap_inuse_bytes", "holdfast_sweeper_oldest_due_seconds")
+			if err != nil {
+				return err
+			}
+			peak := &peakHeap[2*scrape/scrapes][node]
+			*peak, run.OldestDue = max(*peak, values[0]), max(run.OldestDue, values[1])
+		}
+	}
+	seen, seconds := app.tally.take(), time.Since(began).Seconds()
+	all := slices.Concat(seen.reads, seen.writes)
+	run.PerSecond = math.Round(float64(len(all)) / seconds)
+	run.P50, run.P99, run.WriteP99 = quantile(all, .5), quantile(all, .99), quantile(seen.writes, .99)
+	run.SendDelayP99 = quantile(seen.sendDelays, .99)
+	run.Failed, run.StreamsBroken, run.StreamsRejected = seen.failed, seen.broken, seen.rejected
+	run.Streams = app.open.Load()
+	run.NodeCores = hundredths((cpuOf(app.pids()) - nodesCPU).Seconds() / seconds)
+	run.BenchCores = hundredths((cpuOf(self) - ownCPU).Seconds() / seconds)
+	for node := range nodeCount {
+		run.PeakHeap = max(run.PeakHeap, peakHeap[0][node], peakHeap[1][node])
+		run.HeapGrowth = max(run.HeapGrowth, hundredths(peakHeap[1][node]/peakHeap[0][node]))
+	}
+	return nil
+}
+
+// loseLeader kills the leader, and restarts it after half a minute. Once it is ready, the load continues long enough for
+// rejected streams to try again.
+func (b *bench) loseLeader(ctx context.Context, app *frontend) (f results.LoadFailover, err error) {
+	leader, err := app.Leader(ctx)
+	if err != nil {
+		return f, err
+	}
+	app.tally.take()
+	leader.Kill()
+	if err := harness.Pause(ctx, b.realMinute/2); err != nil {
+		return f, err
+	}
+	if err := leader.Start(); err != nil {
+		return f, err
+	}
+	if err := leader.AwaitReady(ctx); err != nil {
+		return f, err
+	}
+	if err := harness.Pause(ctx, b.realMinute*3/4); err != nil {
+		return f, err
+	}
+	seen := app.tally.take()
+	return results.LoadFailover{
+		Failed: seen.failed, Pause: float64(seen.pause.Microseconds()), Slowest: quantile(slices.Concat(seen.reads, seen.writes), 1),
+		StreamsBroken: seen.broken, StreamsRejected: seen.rejected, StreamsReturned: len(seen.returns),
+		ReturnP50: quantile(seen.returns, .5), ReturnMax: quantile(seen.returns, 1),
+	}, nil
+}
+
+// quantile sorts the times, and returns their q-quantile in microseconds, or 0 if there are none.
+func quantile(times []time.Duration, q float64) float64 {
+	if len(times) == 0 {
+		return 0
+	}
+	slices.Sort(times)
+	return float64(times[int(math.Ceil(q*float64(len(times))))-1].Microseconds())
+}
+
+func hundredths(n float64) float64 { return math.Round(100*n) / 100 }

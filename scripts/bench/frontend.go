@@ -1,0 +1,246 @@
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
+)
+
+const (
+	idleMinutes      = 2 // the shortest idle timeout with the default --touch-interval
+	leaderReads      = loadsPerVisit * dashboardCalls
+	frontendRequests = visitRequests + leaderReads
+	strongRead       = "Holdfast-Consistency: strong\r\n"
+)
+
+// frontend makes the calls of Next.js with Django, and holds an event stream for each visit. It counts failed calls instead
+// of returning them. Only a lost login is an error.
+type frontend struct {
+	*cluster
+	*pools
+	visiting context.Context // ends the streams
+	minute   time.Duration
+	tally    tally
+	streams  sync.WaitGroup
+	open     atomic.Int64 // streams
+
+	mu      sync.Mutex
+	logouts []*visit // that were acknowledged
+}
+
+func newFrontend(visiting context.Context, c *cluster, minute time.Duration) *frontend {
+	return &frontend{cluster: c, pools: newPools(c.Addrs()), visiting: visiting, minute: minute}
+}
+
+func (f *frontend) login(ctx context.Context, v *visit) error {
+	v.node = int(v.number % nodeCount)
+	response, _ := f.call(ctx, v, http.MethodPost, "create", "", loginBody(v, idleMinutes*time.Minute))
+	if v.token = tokenIn(response); v.token == "" {
+		return nil
+	}
+	browser := *v
+	f.streams.Go(func() { f.follow(&browser) })
+	return nil
+}
+
+// read spreads the reads through the leader evenly over the visit.
+func (f *frontend) read(ctx context.Context, v *visit) error {
+	const reads = frontendRequests - visitUpdates
+	header := ""
+	if v.reads++; v.reads*leaderReads%reads < leaderReads {
+		header = strongRead
+	}
+	_, err := f.call(ctx, v, http.MethodGet, "current", header, nil)
+	return lostLogin(err)
+}
+
+func (f *frontend) update(ctx context.Context, v *visit, step uint64) error {
+	_, err := f.call(ctx, v, http.MethodPatch, "current", "", updateBody(step))
+	return lostLogin(err)
+}
+
+func (f *frontend) logout(ctx context.Context, v *visit) error {
+	if _, err := f.call(ctx, v, http.MethodDelete, "current", "", nil); err == nil {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.logouts = append(f.logouts, v)
+	}
+	return nil
+}
+
+func lostLogin(err error) error {
+	if errors.Is(err, errNotFound) {
+		return errors.New("an acknowledged login was lost")
+	}
+	return nil
+}
+
+// checkLogouts returns an error if the leader still has a session whose logout was acknowledged. It skips the sessions that
+// have expired anyway, and returns how many it has checked.
+func (f *frontend) checkLogouts(ctx context.Context) (checked int, err error) {
+	for _, v := range f.logouts {
+		if time.Since(v.due) > idleMinutes*time.Minute {
+			continue
+		}
+		if _, err := f.retry(ctx, v, f.request(v, http.MethodGet, "current", strongRead, nil)); !errors.Is(err, errNotFound) {
+			return checked, fmt.Errorf("reading a session after its logout returned %v", err)
+		}
+		checked++
+	}
+	return checked, nil
+}
+
+// call makes one call, and adds it to the tally.
+func (f *frontend) call(ctx context.Context, v *visit, method, route, header string, body []byte) ([]byte, error) {
+	if v.token == "" && method != http.MethodPost {
+		return nil, errors.New("the visit's login has failed")
+	}
+	writes := method != http.MethodGet
+	if writes {
+		header = fmt.Sprintf("Idempotency-Key: %s\r\nContent-Type: application/json\r\nContent-Length: %d\r\n", rand.Text(), len(body))
+	}
+	sendDelay := time.Since(v.due)
+	response, err := f.retry(ctx, v, f.request(v, method, route, header, body))
+	if method == http.MethodDelete && errors.Is(err, errNotFound) { // an earlier attempt has ended the session
+		err = nil
+	}
+	if writes && err == nil {
+		v.index = response.header.Get("Holdfast-Index")
+	}
+	f.tally.note(func(s *observed) {
+		now := time.Now()
+		s.sendDelays = append(s.sendDelays, sendDelay)
+		if writes {
+			s.writes = append(s.writes, now.Sub(v.due))
+		} else {
+			s.reads = append(s.reads, now.Sub(v.due))
+		}
+		if err != nil {
+			s.failed++
+		} else if writes || header == strongRead {
+			s.pause, s.leaderResponded = max(s.pause, now.Sub(s.leaderResponded)), now
+		}
+	})
+	return response.body, err
+}
+
+func (f *frontend) request(v *visit, method, route, header string, body []byte) []byte {
+	if v.token != "" {
+		header += "Holdfast-Session: " + v.token + "\r\nHoldfast-Index: " + v.index + "\r\n"
+	}
+	const format = "%s /api/sessions/%s/ HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer %s\r\n" +
+		"Holdfast-Client-Ip: " + browserIP + "\r\nHoldfast-Client-User-Agent: " + browser + "\r\n%s\r\n%s"
+	return fmt.Appendf(nil, format, method, route, f.Service, header, body)
+}
+
+// follow holds a visit's event stream until the visit ends. If all nodes reject it, the browser tries again after half a minute.
+func (f *frontend) follow(v *visit) {
+	ctx, cancel := context.WithDeadline(f.visiting, v.due.Add(visitMinutes*f.minute))
+	defer cancel()
+	s := stream{visit: v}
+	for failures := 1; ; failures++ {
+		err := f.listen(ctx, &s)
+		if err == nil || ctx.Err() != nil {
+			return
+		}
+		if errors.Is(err, errBroken) {
+			failures, s.broke = 1, time.Now()
+			f.tally.note(func(s *observed) { s.broken++ })
+		}
+		wait := backoff(failures)
+		if errors.Is(err, errOverloaded) && failures > nodeCount {
+			failures, wait = 0, f.minute/2
+			f.tally.note(func(s *observed) { s.rejected++ })
+		}
+		v.node = (v.node + 1) % nodeCount
+		if harness.Pause(ctx, wait) != nil {
+			return
+		}
+	}
+}
+
+// stream is what a visit's event stream keeps from one connection to the next.
+type stream struct {
+	*visit
+	resume string    // the header Last-Event-ID
+	broke  time.Time // zero until a connection breaks
+}
+
+var errBroken = errors.New("the stream broke")
+
+// listen reads the stream on one connection. It returns nil once the session has ended.
+func (f *frontend) listen(ctx context.Context, s *stream) error {
+	c, err := f.dial(ctx, s.node)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	defer context.AfterFunc(ctx, func() { c.Close() })()
+	head, err := c.send(ctx, f.request(s.visit, http.MethodGet, "current/events", "Accept: text/event-stream\r\n"+s.resume, nil))
+	if err != nil {
+		return err
+	}
+	if head.StatusCode != http.StatusOK {
+		if _, err = finish(head); errors.Is(err, errNotFound) {
+			return nil
+		}
+		return err
+	}
+	if err := c.SetDeadline(time.Time{}); err != nil {
+		return err
+	}
+	f.open.Add(1)
+	defer f.open.Add(-1)
+	if !s.broke.IsZero() {
+		f.tally.note(func(seen *observed) { seen.returns = append(seen.returns, time.Since(s.broke)) })
+	}
+	for lines := bufio.NewScanner(head.Body); lines.Scan(); {
+		if id, found := bytes.CutPrefix(lines.Bytes(), []byte("id: ")); found {
+			s.resume = fmt.Sprintf("Last-Event-ID: %s\r\n", id)
+		} else if lines.Text() == "event: revoked" {
+			return nil
+		}
+	}
+	return errBroken
+}
+
+// tally collects what the users observe. All goroutines share it.
+type tally struct {
+	mu   sync.Mutex
+	seen observed
+}
+
+type observed struct {
+	reads, writes   []time.Duration // from when each call was due
+	sendDelays      []time.Duration // how late this program began each call
+	failed          int
+	pause           time.Duration // the longest time without a successful call through the leader
+	leaderResponded time.Time
+
+	broken, rejected int             // streams
+	returns          []time.Duration // of the broken streams that are open again
+}
+
+func (t *tally) note(change func(*observed)) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	change(&t.seen)
+}
+
+// take returns what was observed since the last call.
+func (t *tally) take() (seen observed) {
+	t.note(func(s *observed) {
+		seen, *s = *s, observed{leaderResponded: time.Now()}
+		seen.pause = max(seen.pause, time.Since(seen.leaderResponded))
+	})
+	return seen
+}
