@@ -141,7 +141,8 @@ func (b *bench) compare(ctx context.Context, c cell, stores []store) error {
 			if i > 0 {
 				text += fmt.Sprintf(" = %.2f × %s", value/first, stores[0].name)
 			}
-			note := fmt.Sprintf("median %s, 99th percentile %s; a request takes %.0f µs of CPU time", milliseconds(m.P50), milliseconds(m.P99), m.CPU)
+			note := fmt.Sprintf("median %s, 99th percentile %s (%s to %s); a request takes %.0f µs of CPU time",
+				milliseconds(m.P50), milliseconds(m.P99), milliseconds(m.P99Min), milliseconds(m.P99Max), m.CPU)
 			if m.Errors > 0 {
 				note += fmt.Sprintf("; %d ERRORS", m.Errors)
 			}
@@ -153,8 +154,9 @@ func (b *bench) compare(ctx context.Context, c cell, stores []store) error {
 	return nil
 }
 
-// takeTurns makes one run of a cell with all stores. Throughput and latencies are the means of a store's turns. Its CPU time covers the
-// whole run, because a store may put work off until after its turn.
+// takeTurns makes one run of a cell with all stores. Throughput and median latency are the means of a store's turns. The 99th
+// percentile is that of the median turn, because one stalled sync would decide a mean. CPU time covers the whole run, because a store
+// may put work off until after its turn.
 func (b *bench) takeTurns(ctx context.Context, c cell, stores []store) ([]results.Cell, error) {
 	turns, lasts := b.turns, b.cell/time.Duration(b.turns)
 	switch {
@@ -164,6 +166,7 @@ func (b *bench) takeTurns(ctx context.Context, c cell, stores []store) ([]result
 		lasts *= 2 // a fixed rate sends fewer requests
 	}
 	measured, requests, before := make([]results.Cell, len(stores)), make([]float64, len(stores)), make([]time.Duration, len(stores))
+	tails := make([][]float64, len(stores)) // the 99th percentile of each turn
 	// Some systems drop unused pages from memory. The store that was filled first would then wait for the disk more often.
 	for _, s := range stores {
 		if err := readFiles(ctx, s.dirs...); err != nil {
@@ -193,7 +196,8 @@ func (b *bench) takeTurns(ctx context.Context, c cell, stores []store) ([]result
 			}
 			m, share := &measured[i], 1/float64(turns)
 			m.PerSecond += r.OperationsPerSecond * share
-			m.P50, m.P99, m.Errors = m.P50+r.Latency.P50*share, m.P99+r.Latency.P99*share, m.Errors+r.Errors
+			m.P50, m.Errors = m.P50+r.Latency.P50*share, m.Errors+r.Errors
+			tails[i] = append(tails[i], math.Round(r.Latency.P99))
 			requests[i] += float64(r.Operations)
 		}
 	}
@@ -203,7 +207,8 @@ func (b *bench) takeTurns(ctx context.Context, c cell, stores []store) ([]result
 	for i, s := range stores {
 		m := &measured[i]
 		m.CPU = math.Round(float64((cpuOf(s.pids) - before[i]).Microseconds()) / requests[i])
-		m.PerSecond, m.P50, m.P99 = math.Round(m.PerSecond), math.Round(m.P50), math.Round(m.P99)
+		m.PerSecond, m.P50 = math.Round(m.PerSecond), math.Round(m.P50)
+		m.P99, m.P99Min, m.P99Max = results.Median(tails[i]), slices.Min(tails[i]), slices.Max(tails[i])
 	}
 	return measured, nil
 }
