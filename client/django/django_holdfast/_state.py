@@ -37,6 +37,7 @@ class RequestState:
 def state_of(request: Any) -> RequestState:
     """Returns the state of a request of Django or REST framework."""
     request = getattr(request, "_request", request)
-    if not hasattr(request, "_holdfast"):  # vars() would miss the attributes behind a proxy
+    # vars() would miss the attributes behind a proxy, and hasattr() is always true for a mock.
+    if not isinstance(getattr(request, "_holdfast", None), RequestState):
         request._holdfast = RequestState()
     return request._holdfast

@@ -13,6 +13,7 @@ method with the parameter ``keep`` or ``current``, which is the caller's own ses
 import json
 import logging
 import re
+from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext, suppress
 from contextvars import copy_context
@@ -400,7 +401,8 @@ def follow_logout(request: Optional[HttpRequest], user: Any = None, **_: Any) ->
     """Receives ``user_logged_out``, and ends the request's token session. A frontend's session ends only if it has
     authenticated the request, or if Django rejects its user. A guest's session ends only if somebody was logged in.
     """
-    if not hasattr(request, "META"):  # Channels sends None, and a test may send anything
+    unwrapped = getattr(request, "_request", request)
+    if not isinstance(getattr(unwrapped, "META", None), Mapping):  # Channels sends None, and tests send mocks
         return
     if state_of(request).survives_logout:  # a view may exchange Django's login for a token session
         return

@@ -28,9 +28,12 @@ class StandInTests(TestCase):
         self.ada = new_user("ada")
 
     def test_a_sites_tests_may_log_a_mock_out(self) -> None:
-        for request in (mock.Mock(), mock.MagicMock()):
+        for request in (mock.Mock(), mock.MagicMock(), mock.Mock(META={}, COOKIES={})):
             auth.logout(request)
             request.session.flush.assert_called_once()
+
+    def test_a_sites_tests_may_pass_a_mock_through_the_middleware(self) -> None:
+        self.assertEqual(SessionMiddleware(lambda _: HttpResponse())(mock.MagicMock()).status_code, 200)
 
     def test_a_sites_tests_may_send_the_signal_with_anything(self) -> None:
         token = SessionService.create_session(self.ada).token
