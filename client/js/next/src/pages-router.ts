@@ -61,8 +61,8 @@ function useReloadAfterUser(router: NextRouter, mustWait: boolean): boolean {
 /** Reloads at once, so that the app's own navigation comes later and wins, as in `await signOut(); router.push("/")`. */
 function reload(router: NextRouter): void {
   router.reload();
-  router.events.on("routeChangeStart", (url: string) => location.assign(url));
-  router.events.on("routeChangeComplete", () => router.reload()); // the router's `pushState` may have canceled the load
+  router.events?.on("routeChangeStart", (url: string) => location.assign(url));
+  router.events?.on("routeChangeComplete", () => router.reload()); // the router's `pushState` may have canceled the load
 }
 
 /** Renders the page again, unless the app has just called `push`. The Pages Router announces that a moment late. */
@@ -72,9 +72,9 @@ function renderUnlessLeaving(router: NextRouter, onLeaving: () => void): void {
     isLeaving = true;
     onLeaving();
   };
-  router.events.on("routeChangeStart", listener);
+  router.events?.on("routeChangeStart", listener);
   setTimeout(() => {
-    router.events.off("routeChangeStart", listener);
+    router.events?.off("routeChangeStart", listener);
     if (!isLeaving) void router.replace(router.asPath, undefined, { scroll: false });
   });
 }

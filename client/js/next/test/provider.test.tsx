@@ -166,8 +166,15 @@ test("the provider works on a page that has its own `navigation`", async ({ onTe
 });
 
 test("an app's tests may mock the Pages Router without its events", async () => {
-  await act(async () => root.render(<RouterContext value={{ asPath: "/" } as NextRouter}>{page(ada(1))}</RouterContext>));
-  expect(place.textContent).toBe("authenticated 1");
+  const router = { asPath: "/", replace: vi.fn(), reload: vi.fn() };
+  const provider = <SessionProvider session={ada(1)} fetch={fetch}><Version /></SessionProvider>;
+  await act(async () => root.render(<RouterContext value={router as unknown as NextRouter}>{provider}</RouterContext>));
+  await act(async () => void window.dispatchEvent(new Event("online")));
+  await act(nextTask);
+  expect(router.replace).toHaveBeenCalled();
+  fetch.mockImplementation(async () => new Response(null, { status: 401 }));
+  await act(async () => void window.dispatchEvent(new Event("online")));
+  expect(router.reload).toHaveBeenCalled();
 });
 
 test("below a basePath, the browser calls the routes there, and finds the login page", async () => {
