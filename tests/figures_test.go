@@ -30,9 +30,9 @@ func TestFigures_MatchRecordedResults(t *testing.T) {
 			"pages": f.from(f.pages, "pages"), "life": f.from(f.life, "life"), "peer-failover": f.from(f.peerFailover, "failover"),
 			"throughput": f.from(f.throughput, "bench"), "latency": f.from(f.latency, "bench"), "ports": f.from(f.ports, "ports"),
 			"failover": f.from(f.failover, "elections"), "large-stores": f.from(f.largeStores, "large", "expiry"),
-			"search": f.from(f.search, "search"), "dashboard": f.from(f.dashboard, "pages"),
+			"search": f.from(f.search, "search"), "dashboard": f.from(f.dashboard, "pages"), "loads": f.from(f.loads, "capacity"),
 		},
-		"docs/sizing.md": {"capacity": f.capacity, "per-session": f.perSession},
+		"docs/sizing.md": {"capacity": f.capacity, "estimates": f.estimates, "per-session": f.perSession},
 	} {
 		text := string(must.Get(os.ReadFile(page))(t))
 		want := text
@@ -140,19 +140,27 @@ func (f figures) pauses(fault string) (seconds []float64) {
 func (f figures) headline() string {
 	rate := func(row string) string { return rounded(median(f.runs("bench", row, "Holdfast", perSecond))) }
 	page := f.dashboardPage()
+	expressRate := f.pageRatios(ourPage("page-express", "write"), "redis", pageRate)
+	toNATS := func(row string, quantity func(results.Cell) float64) string {
+		return ratioRange(f.runs("bench", row, "Holdfast", quantity), f.runs("bench", row, "nats", quantity))
+	}
 	return table([]string{
 		"Figure | Result",
-		fmt.Sprintf("CPU time for [a page of Next.js with Django](docs/performance.md#nextjs-with-django) | %s in the nodes, next to %s in Next.js and %s in Django",
+		fmt.Sprintf("CPU time for [the HTML document of a page in Next.js with Django](docs/performance.md#nextjs-with-django) | %s in the nodes, next to %s in Next.js and %s in Django",
 			milliseconds(page.StoreCPU/1e3), milliseconds(page.AppCPU/1e3), milliseconds(page.BackendCPU/1e3)),
-		"[Its users](docs/sizing.md#how-many-users-a-cluster-carries) on three machines with two cores each | " +
-			grouped(f.activeUsers(6, dashboardCalls)) + " active (estimated), and [event streams](docs/sizing.md#event-streams) for 10,000 browsers",
+		"[That app's active users](docs/sizing.md#how-many-users-a-cluster-carries) on three nodes that share two cores | " +
+			grouped(f.heldLoad().Users) + " measured, each with an event stream. Prefetched links and [a load balancer's cap on streams](docs/sizing.md#event-streams) lower that.",
 		"[Your app's CPU time](docs/performance.md#what-a-page-costs) for a Next.js page that only reads its session | " + f.pageRange("page-next", "read"),
 		"The same in Django | " + f.pageRange("page-django", "read"),
 		"A Django page that writes it | " + f.pageRange("page-django", "write"),
+		"An Express page that writes it | " + f.pageRange("page-express", "write") + ", at " + span(expressRate) + " × Redis's pages per second",
 		"[Write pause](docs/performance.md#failover) if the leader is killed, or goes silent | " +
 			pause(median(f.pauses("kill-leader"))) + ", or " + pause(median(f.pauses("cut-leader"))) + " (medians)",
 		"[Three nodes that share two cores](docs/performance.md#throughput) | " +
 			rate("get-64") + " local reads or " + rate("create-64") + " logins per second",
+		"[Logins next to three NATS nodes](docs/performance.md#throughput) | " + toNATS("create-256", perSecond) +
+			" × the throughput with 256 clients. At 500 per second, " + toNATS("create-at-500", p99) + " × the 99th percentile and " +
+			toNATS("create-at-500", cpu) + " × the CPU time.",
 	})
 }
 
@@ -171,41 +179,9 @@ func (f figures) lives(store string, quantity func(results.Life) float64) (value
 	return values
 }
 
-const visitSeconds = 300
-
 // ourLives pools Holdfast's runs with and without the removal of events, which differ less than the runs do.
 func (f figures) ourLives(quantity func(results.Life) float64) []float64 {
 	return append(f.lives("Holdfast", quantity), f.lives("removing events", quantity)...)
-}
-
-// visitCPU returns the upper end of the range that the block "life" shows, in milliseconds.
-func (f figures) visitCPU() float64 { return math.Ceil(slices.Max(f.ourLives(lifeCPU))) }
-
-// The calls of a page load in a browser, without and with 30 prefetched links. The example's browser test pins the first.
-const dashboardCalls, prefetchingCalls, loadsPerVisit = 6, 40, 20
-
-// callCPU returns what one of the dashboard's calls costs the nodes, in milliseconds.
-func (f figures) callCPU() float64 {
-	page := f.dashboardPage()
-	return math.Round(page.StoreCPU/page.Calls/10) / 100
-}
-
-// activeUsers is the manual's formula, rounded down to hundreds.
-func (f figures) activeUsers(cores int, callsPerLoad float64) int {
-	return int(float64(cores)/2*visitSeconds*10/(f.visitCPU()+loadsPerVisit*callsPerLoad*f.callCPU())) * 100
-}
-
-func (f figures) capacity() string {
-	rows := []string{"Active users on three machines with | Next.js with Django | The same with prefetched links | Only local reads"}
-	for _, cores := range []int{1, 2, 4} {
-		row := fmt.Sprintf("%d %s each", cores, []string{"core", "cores"}[min(cores-1, 1)])
-		for _, calls := range []float64{dashboardCalls, prefetchingCalls, 0} {
-			row += " | " + grouped(f.activeUsers(3*cores, calls))
-		}
-		rows = append(rows, row)
-	}
-	return table(rows) + fmt.Sprintf("\n\n```text\nactive users = all cores ÷ 2 × %d s ÷ (%.0f ms per visit + its calls through the leader × %.2f ms)\n```",
-		visitSeconds, f.visitCPU(), f.callCPU())
 }
 
 func (f figures) life() string {
@@ -259,10 +235,16 @@ func (f figures) throughput() string {
 }
 
 func (f figures) latency() string {
+	turns := func(store string) string {
+		best := f.runs("bench", "create-at-500", store, func(c results.Cell) float64 { return c.P99Min / 1e3 })
+		worst := f.runs("bench", "create-at-500", store, func(c results.Cell) float64 { return c.P99Max / 1e3 })
+		return fmt.Sprintf("%.1f to %s", slices.Min(best), milliseconds(slices.Max(worst)))
+	}
 	return table([]string{
 		"Per login, at 500 per second | Holdfast | NATS | Ratio",
 		"Median latency | " + f.compared("bench", "create-at-500", "Holdfast", "nats", p50, milliseconds),
-		"99th percentile | " + f.compared("bench", "create-at-500", "Holdfast", "nats", p99, milliseconds),
+		"99th percentile, median turn | " + f.compared("bench", "create-at-500", "Holdfast", "nats", p99, milliseconds),
+		"99th percentile, all turns | " + turns("Holdfast") + " | " + turns("nats") + " | ",
 		"CPU time | " + f.compared("bench", "create-at-500", "Holdfast", "nats", cpu, milliseconds),
 	})
 }
@@ -305,7 +287,9 @@ func (f figures) largeStores() string {
 	for _, l := range []line{{"Reads", "get-64"}, {"Updates", "patch-64"}, {"Logins", "create-64"}} {
 		rows = append(rows, l.title+" | "+ratioRange(f.runs("large", l.row, "large store", perSecond), f.runs("large", l.row, "Holdfast", perSecond)))
 	}
-	return f.coarse(table(events)) + "\n\n" + table(rows)
+	cost := ratios(f.runs("large", "patch-64", "large store", cpu), f.runs("large", "patch-64", "Holdfast", cpu))
+	return f.coarse(table(events)) + "\n\n" + table(rows) + fmt.Sprintf("\n\nAlthough the rates are similar, an update takes %.0f to %.0f%% more "+
+		"CPU time in the large store, because more updates touch a disk page of their own.", 100*slices.Min(cost)-100, 100*slices.Max(cost)-100)
 }
 
 func (f figures) search() string {

@@ -49,12 +49,28 @@ func (f figures) pages() string {
 		rows = append(rows, fmt.Sprintf("%s, %s%s | %s | %s | %s | %s | %s", pageNames[p.Row], p.Page, pageNames[p.Store],
 			ratio("redis", appCPU), ratio("postgres", appCPU), ratio("redis", pageRate), ratio("postgres", pageRate), milliseconds(p.StoreCPU/1e3)))
 	}
-	return table(rows)
+	return table(rows) + fmt.Sprintf("\n\nCompared with Redis, your app needs %s more CPU time per page, and %s for a Django read.",
+		f.extraCPU(isOurs), f.extraCPU(ourPage("page-django", "read")))
+}
+
+func ourPage(row, page string) func(results.Page) bool {
+	return func(p results.Page) bool { return p.Store == "holdfast" && p.Row == row && p.Page == page }
+}
+
+// extraCPU returns how much more CPU time the app needs for the selected pages than with Redis.
+func (f figures) extraCPU(selects func(results.Page) bool) string {
+	var each []float64
+	for _, p := range record[results.Bench](f.t, "pages").Pages {
+		if selects(p) && p.Page != "dashboard" {
+			each = append(each, (p.AppCPU-p.AppCPU/p.Ratio)/1e3)
+		}
+	}
+	return span(each) + " ms"
 }
 
 // pageRange gives the app's CPU time in one row of the table "pages".
 func (f figures) pageRange(row, page string) string {
-	selects := func(p results.Page) bool { return p.Store == "holdfast" && p.Row == row && p.Page == page }
+	selects := ourPage(row, page)
 	text := span(f.pageRatios(selects, "redis", appCPU)) + " × Redis"
 	if each := f.pageRatios(selects, "postgres", appCPU); each != nil {
 		text += ", " + span(each) + " × PostgreSQL"
