@@ -77,7 +77,7 @@ func (f figures) loads() string {
 		{"Time until they're open again, median and longest", func(l load) string {
 			return seconds(l.Failover.ReturnP50) + ", " + seconds(l.Failover.ReturnMax)
 		}},
-		{"Streams that `--max-streams` rejected", func(l load) string { return grouped(l.Failover.StreamsRejected) }},
+		{"Streams that found no node below `--max-streams`", func(l load) string { return grouped(l.Failover.StreamsRejected) }},
 	} {
 		text := row.title
 		for _, l := range record[results.Bench](f.t, "capacity").Loads {

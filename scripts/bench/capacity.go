@@ -90,7 +90,8 @@ func (b *bench) carry(ctx context.Context, users int) (results.Load, error) {
 	if err != nil {
 		return run, err
 	}
-	run.Failover.LogoutsChecked, err = app.checkLogouts(ctx)
+	checked, err := app.checkLogouts(ctx)
+	run.Failover.LogoutsChecked += checked
 	return run, err
 }
 
@@ -140,7 +141,15 @@ func (b *bench) loseLeader(ctx context.Context, app *frontend) (f results.LoadFa
 	}
 	app.tally.take()
 	leader.Kill()
-	if err := harness.Pause(ctx, b.realMinute/2); err != nil {
+	restart := time.Now().Add(b.realMinute / 2)
+	if err := harness.Pause(ctx, b.realMinute/4); err != nil {
+		return f, err
+	}
+	checked, err := app.checkLogouts(ctx) // by the end of the run, the sessions from before the kill have expired
+	if err != nil {
+		return f, err
+	}
+	if err := harness.Pause(ctx, time.Until(restart)); err != nil {
 		return f, err
 	}
 	if err := leader.Start(); err != nil {
@@ -156,7 +165,7 @@ func (b *bench) loseLeader(ctx context.Context, app *frontend) (f results.LoadFa
 	return results.LoadFailover{
 		Failed: seen.failed, Pause: float64(seen.pause.Microseconds()), Slowest: quantile(slices.Concat(seen.reads, seen.writes), 1),
 		StreamsBroken: seen.broken, StreamsRejected: seen.rejected, StreamsReturned: len(seen.returns),
-		ReturnP50: quantile(seen.returns, .5), ReturnMax: quantile(seen.returns, 1),
+		ReturnP50: quantile(seen.returns, .5), ReturnMax: quantile(seen.returns, 1), LogoutsChecked: checked,
 	}, nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -84,11 +85,14 @@ func lostLogin(err error) error {
 	return nil
 }
 
-// checkLogouts returns an error if the leader still has a session whose logout was acknowledged. It skips the sessions that
-// have expired anyway, and returns how many it has checked.
+// checkLogouts returns an error if the leader still has a session whose logout was acknowledged. It returns how many it has
+// checked: those of the last minute. An older session may have expired anyway, because nodes record activity only once a minute.
 func (f *frontend) checkLogouts(ctx context.Context) (checked int, err error) {
-	for _, v := range f.logouts {
-		if time.Since(v.due) > idleMinutes*time.Minute {
+	f.mu.Lock()
+	logouts := slices.Clone(f.logouts)
+	f.mu.Unlock()
+	for _, v := range logouts {
+		if time.Since(v.due) > time.Minute {
 			continue
 		}
 		if _, err := f.retry(ctx, v, f.request(v, http.MethodGet, "current", strongRead, nil)); !errors.Is(err, errNotFound) {
