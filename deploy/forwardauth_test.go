@@ -279,8 +279,12 @@ func TestForwardAuth_ProxyLogsNoCredentials(t *testing.T) {
 		t.Cleanup(node.Close)
 		free := must.Get(harness.FreeAddrs(2))(t)
 		logFile := p.start(t, free, slices.Repeat([]string{node.Listener.Addr().String()}, 3))
-		for _, failure := range [][2]string{{"/broken", "holdfast"}, {"/cut", "holdfast"}, {"/", "broken"}} {
-			response, err := send(t, free[0], "GET", failure[0], "", "Cookie", failure[1]+"=s3cret", "Holdfast-Session", "s3cret")
+		query := "?code=s3cret"
+		if strings.Contains(p.name, "nginx") {
+			query = "" // docs/forward-auth.md states this limit
+		}
+		for _, failure := range [][2]string{{"/broken", "holdfast"}, {"/cut", "holdfast"}, {"/", "broken"}, {"/auth/callback", "broken"}} {
+			response, err := send(t, free[0], "GET", failure[0]+query, "", "Cookie", failure[1]+"=s3cret", "Holdfast-Session", "s3cret")
 			if err == nil {
 				_, err = io.Copy(io.Discard, response.Body)
 				response.Body.Close()

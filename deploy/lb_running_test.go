@@ -431,22 +431,32 @@ func TestHAProxy_DeliversRedisCommandsAfterAHalfClose(t *testing.T) {
 }
 
 func TestBalancer_LogsFailuresWithoutCredentials(t *testing.T) {
+	failure := map[string]string{"nginx": "/api/", "caddy": "/api/", "apache2": "error reading status line"}
 	for _, name := range balancers {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := startFakeNodes(t, name)
-			status, _ := f.exchange(t, "POST", "/api/doomed/?broken", "{}",
-				"Holdfast-Session", "s3cret", "Authorization", "Bearer s3cret", "Cookie", "holdfast=s3cret")
+			f := startFakeNodes(t, name, "Listen 8000", "CustomLog /dev/stderr %r\nListen 8000") // as on Debian
+			paths := []string{"/api/items/a/b%2Fs3cret/?broken", "/api/sessions/by-id/s3cret/?broken", "/api/users/?broken=s3cret"}
+			if name == "nginx" {
+				paths = []string{"/api/users/?broken"} // lb/README.md contains a warning
+			}
+			for _, path := range paths {
+				status, _ := f.exchange(t, "POST", path, "{}",
+					"Holdfast-Session", "s3cret", "Authorization", "Bearer s3cret", "Cookie", "holdfast=s3cret")
+				if status != http.StatusBadGateway {
+					t.Errorf("%s: status %d", path, status)
+				}
+			}
 			var log string
 			must.Do(t, harness.Poll(t.Context(), 30*time.Second, func() error {
 				log = read(t, f.logFile)
-				if name != "haproxy" && !strings.Contains(log, "/api/doomed/") { // HAProxy logs only when a node goes up or down
-					return fmt.Errorf("the log lacks the failed request:\n%s", log)
+				if name != "haproxy" && strings.Count(log, failure[name]) < len(paths) { // HAProxy logs no requests
+					return fmt.Errorf("the log lacks a failed request:\n%s", log)
 				}
 				return nil
 			}))
-			if status != http.StatusBadGateway || strings.Contains(log, "s3cret") {
-				t.Errorf("status %d, log:\n%s", status, log)
+			if strings.Contains(log, "s3cret") {
+				t.Errorf("the log has a secret:\n%s", log)
 			}
 		})
 	}

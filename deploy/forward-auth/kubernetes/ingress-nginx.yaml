@@ -1,6 +1,7 @@
 # The Service "wiki", protected by the Service "holdfast" in the namespace "default". It needs no snippets. See docs/ingress.md.
 #
 # NOT RUN with the controller: the tests run plain nginx with the directives that ingress-nginx 1.15 renders for these annotations.
+# The controller logs whole URLs, including a login's code. Its error log can't leave them out.
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
