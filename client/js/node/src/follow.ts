@@ -18,9 +18,18 @@ const silenceTimeout = 20_000;
 /** Milliseconds after which a stream counts as successful. The next one is then opened without a pause. */
 const stableTime = 5_000;
 
+/**
+ * Returns the milliseconds that a browser's stream waits after it has broken. When a node dies, thousands of streams
+ * break at once. If they all returned at once, they would keep the other nodes from electing a leader.
+ */
+const spread = (): number => 1_000 + 7_000 * Math.random();
+
 export interface StreamOptions extends FollowOptions {
-  /** Throws instead of retrying if no node has room for the stream. A browser doesn't poll while its stream is open. */
-  failIfFull?: boolean;
+  /**
+   * The stream is forwarded to a browser. It waits after it has broken, and throws if no node has room for it, because a
+   * browser doesn't poll while its stream is open.
+   */
+  forBrowser?: boolean;
 }
 
 /**
@@ -31,7 +40,7 @@ export interface StreamOptions extends FollowOptions {
 export async function* follow<Event extends SessionEvent>(
   scope: Scope,
   path: string,
-  { lastEventId, signal, failIfFull }: StreamOptions,
+  { lastEventId, signal, forBrowser }: StreamOptions,
   last: readonly EventType[] = [],
 ): AsyncGenerator<Event, void, undefined> {
   const { nodes } = scope.transport;
@@ -43,8 +52,10 @@ export async function* follow<Event extends SessionEvent>(
       const node = nodes.next();
       const { token } = scope;
       const began = performance.now();
+      let [wasOpen, timedOut] = [false, false];
       try {
         for await (const { id, event, data } of open(scope, node, path, lastEventId, signal, wait)) {
+          wasOpen = true;
           lastEventId = id ?? lastEventId;
           if (data) {
             const told = JSON.parse(data) as Event;
@@ -64,17 +75,20 @@ export async function* follow<Event extends SessionEvent>(
         if (!(error instanceof UnavailableError)) {
           throw error;
         }
-        if (failIfFull && error.code === "overloaded" && failures >= nodes.count) {
+        if (forBrowser && error.code === "overloaded" && failures >= nodes.count) {
           throw error;
         }
         nodes.fault = error;
+        timedOut = error.code === "timeout";
       }
       if (rotated !== undefined && rotated === scope.token) {
         return; // the token was rotated: nodes up to 0.12.0 would take the old one for stolen
       }
       nodes.failed(node);
       failures = performance.now() - began > stableTime ? 1 : failures + 1;
-      await pause(scope.transport.backoff(failures), signal).catch(() => {}); // the loop condition checks the signal
+      // Timeouts are already spread, and a frozen node has used up most of a rotation's grace.
+      const ms = forBrowser && wasOpen && !timedOut ? spread() : scope.transport.backoff(failures);
+      await pause(ms, signal).catch(() => {}); // the loop condition checks the signal
     }
   } finally {
     wait.end();

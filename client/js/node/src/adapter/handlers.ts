@@ -77,7 +77,7 @@ async function read(request: Request, browser: Browser): Promise<Response> {
   }
   if (asked.has("events")) {
     const lastEventId = request.headers.get("last-event-id") ?? undefined;
-    const options: StreamOptions = { lastEventId, signal: gone.signal, failIfFull: true };
+    const options: StreamOptions = { lastEventId, signal: gone.signal, forBrowser: true };
     return eventStream(mine.events(options), () => gone.abort());
   }
   // A strong read also includes new writes of other processes. Store the log index in a cookie, so that the browser's

@@ -73,3 +73,45 @@ test.for<[string, string, number, RegExp]>([
   await vi.advanceTimersByTimeAsync(1000);
   expect(sent).toMatch(ending);
 });
+
+type End = (stream: ReadableStreamDefaultController) => void;
+const dies: End = (stream) => stream.error(new TypeError("terminated", { cause: new Error("other side closed") }));
+const restarts: End = (stream) => stream.close();
+const freezes: End = () => {};
+
+// The first node ends its stream right after opening it. `rejected` more nodes then have no leader.
+test.for<[name: string, isBrowser: boolean, end: End, random: number, rejected: number, ms: number]>([
+  ["a browser's stream waits at least a second after its node has died", true, dies, 0, 0, 1000],
+  ["a browser's stream waits at most eight seconds", true, dies, 1, 0, 8000],
+  ["a browser's stream also waits after a restart", true, restarts, 0.5, 0, 4500],
+  ["a browser's stream waits only once", true, dies, 0, 1, 1000],
+  ["a browser's stream doesn't wait after its timeout", true, freezes, 1, 0, 20_000],
+  ["a backend's stream doesn't wait", false, dies, 1, 0, 0],
+])("%s", async ([, isBrowser, end, random, rejected, ms]) => {
+  const twin = createTwin();
+  const { token } = await twin.create({ user_id: "ada" });
+  vi.useFakeTimers();
+  vi.spyOn(Math, "random").mockReturnValue(random);
+  onTestFinished(() => void vi.useRealTimers().restoreAllMocks());
+  const attempts: number[] = [];
+  const fetch: typeof globalThis.fetch = async (url, init) => {
+    if (!String(url).endsWith("/events/")) return twin.fetch(url, init);
+    if (attempts.push(Date.now()) > 1) {
+      const code = attempts.length > 1 + rejected ? "session_invalid" : "no_leader";
+      const headers = { "Content-Type": "application/problem+json" };
+      return Response.json({ code }, { status: code === "no_leader" ? 503 : 401, headers });
+    }
+    const start: End = (stream) => {
+      stream.enqueue(new TextEncoder().encode("id: 7-0\nretry: 1000\n\n"));
+      init!.signal!.onabort = () => stream.error(init!.signal!.reason);
+    };
+    return new Response(new ReadableStream({ start, pull: end }));
+  };
+  const { handler, holdfast } = createHoldfast({ fetch, key: twin.key, addresses: "a.invalid,b.invalid,c.invalid" });
+  const request = new Request("https://shop.example/api/session?events", { headers: { cookie: `__Host-holdfast=${token}` } });
+  const ended = isBrowser ? (await handler(request)).text() : holdfast.session(token).events()[Symbol.asyncIterator]().next();
+  await vi.advanceTimersByTimeAsync(30_000);
+  await ended;
+  expect(attempts).toHaveLength(2 + rejected);
+  expect(attempts.at(-1)! - attempts[0]!).toBeCloseTo(ms, -1); // a fake timer of 0 ms takes 1
+});
