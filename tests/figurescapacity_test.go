@@ -71,13 +71,13 @@ func (f figures) loads() string {
 		{"A node's peak heap, and its growth", func(l load) string {
 			return fmt.Sprintf("%.0f MiB, %.0f%%", l.PeakHeap/(1<<20), 100*(l.HeapGrowth-1))
 		}},
-		{"**After the leader is killed:** failed calls", func(l load) string { return grouped(l.Failover.Failed) }},
-		{"Pause, and slowest call", func(l load) string { return seconds(l.Failover.Pause) + ", " + seconds(l.Failover.Slowest) }},
-		{"Broken streams", func(l load) string { return grouped(l.Failover.StreamsBroken) }},
+		{"**After the leader is killed:** failed calls", func(l load) string { return grouped(l.Kills[0].Failed) }},
+		{"Pause, and slowest call", func(l load) string { return seconds(l.Kills[0].Pause) + ", " + seconds(l.Kills[0].Slowest) }},
+		{"Broken streams", func(l load) string { return grouped(l.Kills[0].StreamsBroken) }},
 		{"Time until they're open again, median and longest", func(l load) string {
-			return seconds(l.Failover.ReturnP50) + ", " + seconds(l.Failover.ReturnMax)
+			return seconds(l.Kills[0].ReturnP50) + ", " + seconds(l.Kills[0].ReturnMax)
 		}},
-		{"Streams that found no node below `--max-streams`", func(l load) string { return grouped(l.Failover.StreamsRejected) }},
+		{"Streams that found no node below `--max-streams`", func(l load) string { return grouped(l.Kills[0].StreamsRejected) }},
 	} {
 		text := row.title
 		for _, l := range record[results.Bench](f.t, "capacity").Loads {

@@ -23,7 +23,8 @@ const (
 	dashboardCalls = 6  // through the leader, for each load
 	warmUpMinutes  = visitMinutes + idleMinutes
 	heldMinutes    = 10
-	scrapeInterval = 2 * time.Second
+	scrapeInterval = 15 * time.Second
+	killsIfHeld    = 3
 )
 
 // measureCapacity makes up to b.runs runs. It adds users while the cluster holds the load, or removes users until it does.
@@ -37,7 +38,7 @@ func (b *bench) measureCapacity(ctx context.Context) error {
 	for range b.runs {
 		run, err := b.carry(ctx, users)
 		if err != nil {
-			return fmt.Errorf("%s with %d users: %w", capacityRow, users, err)
+			return fmt.Errorf("%s, which got as far as %+v: %w", capacityRow, run, err)
 		}
 		b.results.Loads = append(b.results.Loads, run)
 		b.print(capacityRow, fmt.Sprintf("%d users, held: %t", users, run.Held()), fmt.Sprintf("%+v", run))
@@ -56,7 +57,7 @@ func (b *bench) measureCapacity(ctx context.Context) error {
 	return nil
 }
 
-// carry makes one run on a new cluster: the warm-up, the steady load, and the loss of the leader.
+// carry makes one run on a new cluster: the warm-up, the steady load, and the disruptions.
 func (b *bench) carry(ctx context.Context, users int) (results.Load, error) {
 	run := results.Load{Users: users, CallsPerPage: dashboardCalls}
 	c, err := b.startCluster(ctx, 0, harness.ClusterConfig{})
@@ -77,8 +78,7 @@ func (b *bench) carry(ctx context.Context, users int) (results.Load, error) {
 		err = b.measureSteadyLoad(visiting, app, &run)
 	}
 	if err == nil {
-		b.say("%d users: killing the leader", users)
-		run.Failover, err = b.loseLeader(visiting, app)
+		err = b.disrupt(visiting, app, &run)
 	}
 	if visiting.Err() != nil {
 		err = context.Cause(visiting) // a lost login, or an interrupt
@@ -86,12 +86,7 @@ func (b *bench) carry(ctx context.Context, users int) (results.Load, error) {
 	leave(nil)
 	visitors.running.Wait()
 	app.streams.Wait()
-	defer app.close()
-	if err != nil {
-		return run, err
-	}
-	checked, err := app.checkLogouts(ctx)
-	run.Failover.LogoutsChecked += checked
+	app.close()
 	return run, err
 }
 
@@ -122,7 +117,7 @@ func (b *bench) measureSteadyLoad(ctx context.Context, app *frontend, run *resul
 	run.P50, run.P99, run.WriteP99 = quantile(all, .5), quantile(all, .99), quantile(seen.writes, .99)
 	run.SendDelayP99 = quantile(seen.sendDelays, .99)
 	run.Failed, run.StreamsBroken, run.StreamsRejected = seen.failed, seen.broken, seen.rejected
-	run.Streams = app.open.Load()
+	run.Streams, run.PeakResident = app.open.Load(), peakResident(app.pids())
 	run.NodeCores = hundredths((cpuOf(app.pids()) - nodesCPU).Seconds() / seconds)
 	run.BenchCores = hundredths((cpuOf(self) - ownCPU).Seconds() / seconds)
 	for node := range nodeCount {
@@ -130,43 +125,6 @@ func (b *bench) measureSteadyLoad(ctx context.Context, app *frontend, run *resul
 		run.HeapGrowth = max(run.HeapGrowth, hundredths(peakHeap[1][node]/peakHeap[0][node]))
 	}
 	return nil
-}
-
-// loseLeader kills the leader, and restarts it after half a minute. Once it is ready, the load continues long enough for
-// rejected streams to try again.
-func (b *bench) loseLeader(ctx context.Context, app *frontend) (f results.LoadFailover, err error) {
-	leader, err := app.Leader(ctx)
-	if err != nil {
-		return f, err
-	}
-	app.tally.take()
-	leader.Kill()
-	restart := time.Now().Add(b.realMinute / 2)
-	if err := harness.Pause(ctx, b.realMinute/4); err != nil {
-		return f, err
-	}
-	checked, err := app.checkLogouts(ctx) // by the end of the run, the sessions from before the kill have expired
-	if err != nil {
-		return f, err
-	}
-	if err := harness.Pause(ctx, time.Until(restart)); err != nil {
-		return f, err
-	}
-	if err := leader.Start(); err != nil {
-		return f, err
-	}
-	if err := leader.AwaitReady(ctx); err != nil {
-		return f, err
-	}
-	if err := harness.Pause(ctx, b.realMinute*3/4); err != nil {
-		return f, err
-	}
-	seen := app.tally.take()
-	return results.LoadFailover{
-		Failed: seen.failed, Pause: float64(seen.pause.Microseconds()), Slowest: quantile(slices.Concat(seen.reads, seen.writes), 1),
-		StreamsBroken: seen.broken, StreamsRejected: seen.rejected, StreamsReturned: len(seen.returns),
-		ReturnP50: quantile(seen.returns, .5), ReturnMax: quantile(seen.returns, 1), LogoutsChecked: checked,
-	}, nil
 }
 
 // quantile sorts the times, and returns their q-quantile in microseconds, or 0 if there are none.

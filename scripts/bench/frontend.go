@@ -156,11 +156,11 @@ func (f *frontend) follow(v *visit) {
 		if err == nil || ctx.Err() != nil {
 			return
 		}
+		wait := backoff(failures)
 		if errors.Is(err, errBroken) {
-			failures, s.broke = 1, time.Now()
+			failures, wait, s.broke = 1, spread(f.minute/60), time.Now()
 			f.tally.note(func(s *observed) { s.broken++ })
 		}
-		wait := backoff(failures)
 		if errors.Is(err, errOverloaded) && failures > nodeCount {
 			failures, wait = 0, f.minute/2
 			f.tally.note(func(s *observed) { s.rejected++ })

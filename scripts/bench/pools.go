@@ -68,6 +68,9 @@ func backoff(failures int) time.Duration {
 	return longest/2 + rand.N(longest/2)
 }
 
+// spread returns how long the Node.js library waits after a browser's stream has broken, given the length of a second.
+func spread(second time.Duration) time.Duration { return second + rand.N(7*second) }
+
 func (p *pools) attempt(ctx context.Context, node int, request []byte) (r response, err error) {
 	p.slots[node] <- struct{}{}
 	defer func() { <-p.slots[node] }()

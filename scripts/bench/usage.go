@@ -37,6 +37,19 @@ func readStat(dir string) (parent int, own, ended time.Duration) {
 	return n[1], time.Duration(n[11]+n[12]) * tick, time.Duration(n[13]+n[14]) * tick
 }
 
+// peakResident returns the most memory that any of these processes has had resident, in bytes. It is zero on a system without /proc.
+func peakResident(pids []int) (peak float64) {
+	for _, pid := range pids {
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+		_, text, _ := strings.Cut(string(status), "VmHWM:")
+		var kib float64
+		if _, err := fmt.Sscan(text, &kib); err == nil {
+			peak = max(peak, kib*1024)
+		}
+	}
+	return peak
+}
+
 // familyCPU returns the CPU time of processes and their children.
 func familyCPU(pids ...int) (cpu time.Duration) {
 	dirs, _ := filepath.Glob("/proc/[0-9]*")

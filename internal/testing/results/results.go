@@ -94,23 +94,30 @@ type Load struct {
 	BenchCores   float64 `json:"bench_cores"`
 
 	// These are the highest values of any node.
-	OldestDue  float64 `json:"oldest_due_s"`
-	PeakHeap   float64 `json:"peak_heap_bytes"`
-	HeapGrowth float64 `json:"heap_growth"` // the peak in the second half, divided by that in the first
+	OldestDue    float64 `json:"oldest_due_s"`
+	PeakResident float64 `json:"peak_resident_bytes"`
+	PeakHeap     float64 `json:"peak_heap_bytes"`
+	HeapGrowth   float64 `json:"heap_growth"` // the peak in the second half, divided by that in the first
 
-	Streams         int64        `json:"streams"` // open at the end
-	StreamsBroken   int          `json:"streams_broken"`
-	StreamsRejected int          `json:"streams_rejected"`
-	Failover        LoadFailover `json:"failover"`
+	Streams         int64 `json:"streams"` // open at the end
+	StreamsBroken   int   `json:"streams_broken"`
+	StreamsRejected int   `json:"streams_rejected"`
+
+	Kills   []Disruption `json:"kills"`            // of the leader
+	Restart Disruption   `json:"restart,omitzero"` // of all nodes in turn, only after a load that was held
 }
 
 // Held reports whether the cluster carried the load before its leader was killed.
 func (l Load) Held() bool {
-	return l.Failed == 0 && l.P99 <= 50_000 && l.OldestDue < 10 && l.HeapGrowth <= 1.25
+	// Users arrive at random, so there may be fewer streams than users.
+	hasStreams := l.StreamsBroken+l.StreamsRejected == 0 && 10*l.Streams >= 9*int64(l.Users)
+	return hasStreams && l.Failed == 0 && l.P99 <= 50_000 && l.OldestDue < 10 && l.HeapGrowth <= 1.25
 }
 
-// LoadFailover is what the users of a Load observed while the leader was killed and restarted.
-type LoadFailover struct {
+// Disruption is what the users of a Load observed while nodes were killed or restarted.
+type Disruption struct {
+	Elections       uint64  `json:"elections"`           // by how much the term rose
+	PeakResident    float64 `json:"peak_resident_bytes"` // of any node, since it started
 	Failed          int     `json:"failed"`
 	Pause           float64 `json:"pause_us"` // without a successful call through the leader
 	Slowest         float64 `json:"slowest_call_us"`
