@@ -27,7 +27,7 @@ const sessionId: unique symbol = Symbol.for("holdfast session");
  */
 export function attach(store: Store, page: Page & { [sessionId]?: () => string | undefined } = window): () => void {
   const detached = new AbortController();
-  const stream = createStream(store, page);
+  const stream = createStream(store, page, () => !!navigated);
   let timer: ReturnType<typeof setInterval> | undefined;
   /** When the page began to load another document, until its stream is replaced. */
   let navigated: Moment | undefined;

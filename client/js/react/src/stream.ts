@@ -13,7 +13,7 @@ export interface Stream {
   close(): void;
 }
 
-export function createStream(store: Store, page: Page): Stream {
+export function createStream(store: Store, page: Page, isLeaving: () => boolean): Stream {
   let source: EventSource | undefined;
   /** The id of the session whose events the stream contains. A stream belongs to the cookie that it was opened with. */
   let session: string | undefined;
@@ -32,6 +32,9 @@ export function createStream(store: Store, page: Page): Stream {
     const on = (type: string, act: (event: { session_id: string; version: number }) => void): void =>
       stream.addEventListener(type, ({ data }) => act(JSON.parse(data)));
     const end = ({ session_id, reason }: { session_id: string; reason?: string }): void => {
+      // The page may be leaving for its own logout, and a route guard would cancel the redirect to the identity provider.
+      // If the page stays, its next stream is rejected. Other tabs need "replaced" to wait for a login's cookie.
+      if (reason !== "replaced" && isLeaving()) return;
       store.hear({ ended: session_id, reason });
       store.tell(session_id, reason);
     };
