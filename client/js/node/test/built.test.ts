@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -42,4 +42,11 @@ test.for<[string, string[], boolean]>([
     expect([next.dependencies, server.optionalDependencies]).toEqual([{}, undefined]);
     expect(next).toMatchObject({ peerDependencies: siblings, peerDependenciesMeta: { "@holdfast/node": { optional: true } } });
   }
+});
+
+// npm resolves an optional peer's own peers, so it would reject an app with Vite 6, or upgrade its Next.js. pnpm and
+// Yarn need the entry in peerDependenciesMeta to find the types that our declarations import.
+test.for(["better-auth", "@auth0/nextjs-auth0"])("%s is a peer only for pnpm and Yarn", (name) => {
+  const manifest = JSON.parse(readFileSync(new URL("../package.json", import.meta.url), "utf8"));
+  expect([manifest.peerDependencies[name], manifest.peerDependenciesMeta[name]]).toEqual([undefined, { optional: true }]);
 });
