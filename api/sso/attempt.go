@@ -14,6 +14,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/session"
 )
 
 const (
@@ -73,9 +74,13 @@ func (c *Client) Begin(w http.ResponseWriter, r *http.Request, callback string, 
 	if len(begun.Levels) > 0 {
 		set("acr_values", strings.Join(begun.Levels, " "))
 	}
-	if begun.Fresh {
+	switch {
+	case begun.Fresh && c.cfg.Issuer.IsEntra():
+		// Entra's tokens expire max_age after the password, so with 0, they expire during the second factor. The prompt makes it ask.
+		set("max_age", strconv.Itoa(int(session.MaxAbsolute/time.Second)))
+	case begun.Fresh:
 		set("max_age", "0")
-	} else if begun.MaxAge > 0 {
+	case begun.MaxAge > 0:
 		set("max_age", strconv.Itoa(int(begun.MaxAge/time.Second)))
 	}
 	options = append(options, oauth2.S256ChallengeOption(begun.Verifier))

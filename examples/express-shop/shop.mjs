@@ -56,6 +56,7 @@ async function logIn(request, response) {
     code_challenge: await oidc.calculatePKCECodeChallenge(verifier),
     code_challenge_method: "S256",
     max_age: String(week), // requires a password at least once a week
+    // For Entra, remove the next max_age, or its tokens expire during the second factor.
     ...(ALWAYS_ASK_FOR_PASSWORD && { prompt: "login", max_age: "0" }), // some providers honor only one of them
   });
   const attempt = { verifier, nonce, page: request.originalUrl, began: Date.now() };
