@@ -21,6 +21,8 @@ export function sessionProxy(
 ): Proxy {
   return async (request) => {
     if (request.method !== "GET" && request.method !== "HEAD") return NextResponse.next();
+    // Logged-out visitors need these routes of `createLogin`. A redirect would begin one login after another.
+    if (/^\/login\/(callback|start)\/?$/.test(request.nextUrl.pathname)) return NextResponse.next();
     // `set` does nothing, because the proxy only reads cookies.
     const cookies = { get: (name: string) => request.cookies.get(name), set: () => {} };
     const browser = application.browser(request.headers, cookies);

@@ -121,3 +121,15 @@ test.each([
   form.set("return_to", wanted);
   expect(returnPath(form)).toBe(wanted.startsWith("https://shop.example") ? "/" : path);
 });
+
+test.each([
+  ["/login/callback", 200],
+  ["/login/start/", 200],
+  ["/login/history", 307],
+  ["/account/login/start", 307],
+])("with a catch-all matcher, a logged-out visitor of %s gets status %i", async (path, status) => {
+  const { proxy, strictProxy, userProxy } = createHoldfast({ client: createTwin() });
+  for (const each of [proxy, strictProxy, userProxy]) {
+    expect((await each(new NextRequest(`https://shop.example${path}`))).status).toBe(status);
+  }
+});
