@@ -137,12 +137,81 @@ test("passes on parameters, except for those that protect the login", async () =
 test.each<[RequestInit, number]>([
   [{ headers: { "sec-purpose": "prefetch;prerender" } }, 403],
   [{ headers: { "sec-fetch-dest": "empty" } }, 204],
+  [{ headers: { "sec-fetch-dest": "image", accept: "image/*" } }, 204],
+  [{ headers: { "sec-fetch-dest": "manifest" } }, 204],
   [{ headers: { rsc: "1" } }, 204],
   [{ method: "HEAD" }, 204],
   [{ headers: { "sec-fetch-dest": "empty", accept: "text/html" } }, 303],
+  [{ headers: { "sec-fetch-dest": "iframe", accept: "text/html" } }, 303],
+  [{ headers: { "sec-fetch-dest": "document" } }, 303],
 ])("a request for the login with %j gets status %i", async (init, status) => {
   const { browser, open } = setUp();
   expect([(await open("", init)).status, browser.cookies.size]).toEqual([status, status === 303 ? 1 : 0]);
+});
+
+test.each<[Record<string, string>, boolean]>([
+  [{ host: "www.shop.example" }, true],
+  [{ host: "shop.example", "x-forwarded-host": "www.shop.example, shop.example" }, true],
+  [{ host: "Shop.example:8443" }, false],
+  [{ host: "127.0.0.1:3000", "x-forwarded-host": "shop.example" }, false],
+])("a login with the headers %j first moves to the host of appUrl, once: %s", async (headers, moves) => {
+  const { browser, open } = setUp();
+  const first = target(await open("", { headers }));
+  expect([first === `${appUrl}/login?return_to=%2Fcart&moved=1`, browser.cookies.size]).toEqual([moves, moves ? 0 : 1]);
+  expect(target(await open("&moved=1", { headers }))).toContain(issuer);
+});
+
+test.each([
+  [0, 10],
+  [1500, 2],
+  [3000, 1],
+])("of twelve unfinished logins with a query of %i bytes, the last %i can finish", async (bytes, kept) => {
+  const { browser, visit, finish } = setUp();
+  const query = `?${"x".repeat(bytes + 1)}`;
+  const callbacks: string[] = [];
+  for (let i = 0; i < 12; i++) callbacks.push(await visit("ada", query));
+  expect(browser.cookies.size).toBe(kept);
+  for (const callback of callbacks.slice(-kept)) expect(await finish(callback)).toBe(`${appUrl}/cart${query}`);
+});
+
+test.each([
+  ["query", "?", "/cart"],
+  ["path", "/", "/"],
+])("a login whose %s is too long for a cookie still succeeds", async (_, separator, page) => {
+  expect(await setUp().logIn("ada", separator + "x".repeat(4000))).toBe(appUrl + page);
+});
+
+test.each([
+  ["login.microsoftonline.com", undefined, "login 34560000"],
+  ["login.microsoftonline.com", "select_account", "select_account 0"],
+  ["shop.okta.com", undefined, "login 0"],
+])("%s with the app's prompt %s gets the prompt and max_age %s", async (host, prompt, sent) => {
+  const { fetch, begin } = setUp({ issuer: `https://${host}/`, authorizationParameters: { prompt } });
+  fetch.mockResolvedValue(Response.json({ issuer: `https://${host}/`, authorization_endpoint: `https://${host}/authorize` }));
+  const { searchParams } = new URL(await begin("&max_age=60"));
+  expect(`${searchParams.get("prompt")} ${searchParams.get("max_age")}`).toBe(sent);
+});
+
+test("a callback without its cookie is logged, unless it's a reload or has no state", async () => {
+  const { browser, visit, finish, log } = setUp();
+  await finish(`${appUrl}/login/callback`);
+  const back = await visit("ada");
+  await finish(back);
+  expect(await finish(back)).toBe(`${appUrl}/`);
+  expect(log()).not.toContain("callback");
+  browser.cookies.clear();
+  expect(await finish(back)).toContain("problem=expired");
+  expect(log()).toMatch(/cookie didn't reach the callback.*locale/);
+  for (const value of new URL(back).searchParams.values()) expect(log()).not.toContain(value);
+});
+
+test("a provider's challenge is logged with the likely remedies", async () => {
+  const { fetch, visit, finish, log } = setUp();
+  const back = await visit("ada");
+  const headers = { "WWW-Authenticate": 'Basic realm="login", error="invalid_client"' };
+  fetch.mockResolvedValue(Response.json({ error: "invalid_client" }, { status: 401, headers }));
+  expect(await finish(back)).toContain("problem=failed");
+  expect(log()).toMatch(/clientSecret.*client_secret_post.*invalid_client/);
 });
 
 test.each([

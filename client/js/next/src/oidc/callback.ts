@@ -11,6 +11,11 @@ import { redirect, reject, type Problem } from "./responses.js";
 
 const clockSkewSeconds = 10;
 
+const noAttempt =
+  "rejected a login whose cookie didn't reach the callback. Likely causes: the login began over an hour ago or in " +
+  "another browser, it was already used, the browser blocks cookies, or a redirect has changed the callback's host " +
+  "or path, for example by adding a locale";
+
 export function callbackHandler(sessions: NextSessions<object>, options: LoginOptions, provider: Provider): Handler {
   return async (request) => {
     const jar = await cookies();
@@ -19,7 +24,9 @@ export function callbackHandler(sessions: NextSessions<object>, options: LoginOp
     const attempt = takeAttempt(jar, settings, searchParams.get("state"));
     if (!attempt) {
       const session = await sessions.auth().catch(() => null);
-      return session?.user_id ? redirect(settings.home) : reject(settings, "expired"); // after a reload, all is well
+      if (session?.user_id) return redirect(settings.home); // after a reload, all is well
+      if (searchParams.get("state")) console.warn(noAttempt); // crawlers send none
+      return reject(settings, "expired");
     }
     const { returnTo } = attempt;
     if (hasExpired(attempt)) return reject(settings, "expired", returnTo);
@@ -104,6 +111,11 @@ async function admit(
 
 /** Logs why a login has failed, and returns what the user is told. */
 function logFailure(error: unknown): Problem {
+  if (error instanceof oidc.WWWAuthenticateChallengeError) {
+    const remedy = "check clientSecret, and allow client_secret_post at the provider";
+    console.error(`cannot finish a login, because the provider rejected this app: ${remedy}.`, JSON.stringify(error.cause));
+    return "failed";
+  }
   if (!(error instanceof oidc.AuthorizationResponseError) || error.error !== "access_denied") {
     console.error("cannot finish a login:", error);
     return "failed";

@@ -30,13 +30,27 @@ export interface Attempt {
 const attemptSeconds = 3600;
 /** Servers reject a request with too many cookies. */
 const maxAttempts = 10;
+/** Browsers drop a larger cookie. All attempts share this limit, because nginx accepts only 8 KiB of cookies. */
+const maxAttemptBytes = 4096;
 
+const bytesOf = (name: string, value: string): number => name.length + encodeURIComponent(value).length;
+
+/** Stores an attempt, and deletes the oldest ones beyond the limits. A `returnTo` that doesn't fit is shortened. */
 export function storeAttempt(jar: Jar, settings: Settings, attempt: Attempt): void {
   const cookie = attributes(settings, "/login");
-  const earlier = jar.getAll().filter(({ name }) => name.startsWith("login-"));
-  for (const { name } of earlier.slice(0, 1 - maxAttempts)) jar.delete({ name, path: cookie.path });
   const name = `login-${attempt.checks.expectedState}`;
-  jar.set({ ...cookie, name, value: JSON.stringify(attempt), maxAge: attemptSeconds });
+  const leadingTo = (returnTo: string): string => JSON.stringify({ ...attempt, returnTo });
+  const choices = [attempt.returnTo, attempt.returnTo.split("?")[0]!].map(leadingTo);
+  const value = choices.find((each) => bytesOf(name, each) <= maxAttemptBytes) ?? leadingTo("/");
+
+  let [count, bytes] = [1, bytesOf(name, value)];
+  const newestFirst = jar.getAll().filter(({ name }) => name.startsWith("login-")).reverse();
+  for (const earlier of newestFirst) {
+    count++;
+    bytes += bytesOf(earlier.name, earlier.value);
+    if (count > maxAttempts || bytes > maxAttemptBytes) jar.delete({ name: earlier.name, path: cookie.path });
+  }
+  jar.set({ ...cookie, name, value, maxAge: attemptSeconds });
 }
 
 /** Returns the attempt with this state, and deletes its cookie. The browser can have changed any of its fields. */
@@ -64,7 +78,7 @@ export const nonceOf = ({ checks, began }: Attempt, { key }: Settings): string =
   createHmac("sha256", key).update(JSON.stringify([checks.pkceCodeVerifier, began])).digest("base64url");
 
 const hintName = "id-token-hint";
-/** The example used this name up to 0.14.0, and browsers keep that cookie for 400 days. */
+/** An older name that browsers may still hold. */
 const formerHintName = "logout-hint";
 /** With a longer ID token, the callback's headers would exceed the 4 KiB that nginx accepts by default. */
 const maxHintBytes = 3000;

@@ -2,7 +2,7 @@
  * Login at an OpenID Connect provider, such as Auth0 or Keycloak. Only this entry point needs openid-client 6.
  *
  * To follow a browser, read login.ts, callback.ts, and logout.ts. The URLs and cookies must not change: logins in
- * progress and apps' copies of the former example depend on them.
+ * progress depend on them, and apps' own logins share these cookies.
  */
 import type { Handler } from "../handlers.js";
 import type { NextSessions } from "../holdfast.js";

@@ -3,10 +3,10 @@ import { cookies } from "next/headers.js";
 import * as oidc from "openid-client";
 import type { Handler } from "../handlers.js";
 import type { NextSessions } from "../holdfast.js";
-import { loginParameters, removeBasePath, returnPath, signInAddress } from "../return-path.js";
+import { addBasePath, loginParameters, removeBasePath, returnPath, signInAddress } from "../return-path.js";
 import { nonceOf, readHint, storeAttempt, type Attempt, type Jar } from "./cookies.js";
 import { extraParameters, settingsOf, type LoginOptions, type Settings } from "./options.js";
-import type { Provider } from "./provider.js";
+import { entraHost, type Provider } from "./provider.js";
 import { empty, plainPage, redirect, reject } from "./responses.js";
 
 export function loginHandler(sessions: NextSessions<object>, options: LoginOptions, provider: Provider): Handler {
@@ -19,6 +19,11 @@ export function loginHandler(sessions: NextSessions<object>, options: LoginOptio
 
     const settings = settingsOf(sessions, options);
     const url = new URL(request.url);
+    // The attempt's cookie must reach the callback. Move only once, because a proxy may hide the browser's host.
+    if (isOtherHost(request, settings) && !url.searchParams.has("moved")) {
+      url.searchParams.set("moved", "1");
+      return redirect(new URL(settings.appUrl).origin + addBasePath(url.pathname) + url.search);
+    }
     // Beginning again would trap a user who has canceled, and loop if the provider rejects logins without asking.
     if (url.searchParams.get("problem")) return plainPage(settings, url);
     if (mayUndoLogout(url, jar, settings)) return plainPage(settings, url);
@@ -42,14 +47,20 @@ export function loginHandler(sessions: NextSessions<object>, options: LoginOptio
   };
 }
 
+/** Ignores the port, as cookies do. A request in an app's own test names no host. */
+function isOtherHost({ headers }: Request, { appUrl }: Settings): boolean {
+  const host = (headers.get("x-forwarded-host") || headers.get("host"))?.split(",")[0]!.trim();
+  return !!host && host.toLowerCase().replace(/:\d+$/, "") !== new URL(appUrl).hostname;
+}
+
 const isBrowsersPrefetch = ({ headers }: Request): boolean =>
   /prefetch/.test(headers.get("sec-purpose") ?? headers.get("purpose") ?? "");
 
 /** Reports whether no visitor will see the response. The router of Next.js fetches a link before and after a click. */
 function isBackgroundRequest({ method, headers }: Request): boolean {
-  // A page load through a service worker may look like a `fetch`, but asks for HTML.
-  const isFetch = headers.get("sec-fetch-dest") === "empty" && !headers.get("accept")?.includes("text/html");
-  return isFetch || method === "HEAD" || headers.has("rsc") || headers.has("next-router-prefetch");
+  // A frame is no "document", and neither is a page load through a service worker. Unlike an image, both ask for HTML.
+  const isPage = (headers.get("sec-fetch-dest") ?? "document") === "document" || headers.get("accept")?.includes("text/html");
+  return !isPage || method === "HEAD" || headers.has("rsc") || headers.has("next-router-prefetch");
 }
 
 /**
@@ -76,14 +87,18 @@ async function parametersOf(
   extra: Record<string, string>,
   settings: Settings,
 ): Promise<Record<string, string>> {
+  // Providers must say when the user has authenticated only if a request has max_age. This value is longer than any
+  // session, so nobody has to enter a password because of it.
+  const anyAge = String(400 * 86_400);
+  // Entra's tokens expire max_age after the password, so with 0, they expire during the second factor. But with another
+  // prompt than "login", only 0 makes Entra ask.
+  const reliesOnPrompt = entraHost.test(settings.issuer.hostname) && (extra.prompt ?? "login") === "login";
   return {
     ...(settings.alwaysAsks && { prompt: "login" }),
     ...extra, // replaces the prompt, because Entra rejects a list of them
-    // Providers must say when the user has authenticated only if a request has max_age. This value is longer than any
-    // session, so nobody has to enter a password because of it.
-    max_age: String(400 * 86_400),
+    max_age: anyAge,
     ...attempt.wanted,
-    ...(settings.alwaysAsks && { max_age: "0" }), // some providers honor only this, and others only the prompt
+    ...(settings.alwaysAsks && { max_age: reliesOnPrompt ? anyAge : "0" }), // some providers ignore the prompt
     redirect_uri: settings.redirectUri,
     scope: [...new Set(["openid", ...(extra.scope ?? "email").split(" ")])].join(" "),
     state: attempt.checks.expectedState,

@@ -3,7 +3,7 @@ import * as oidc from "openid-client";
 import type { Settings } from "./options.js";
 
 const discoveryLifetimeMs = 5 * 60_000;
-const entraHost = /\.(microsoftonline\.(com|us|cn)|ciamlogin\.com|b2clogin\.com)$/;
+export const entraHost: RegExp = /\.(microsoftonline\.(com|us|cn)|ciamlogin\.com|b2clogin\.com)$/;
 const maxEntraLogoutUrlBytes = 2000;
 
 export class Provider {
