@@ -173,6 +173,8 @@ func TestDocs_LinksResolve(t *testing.T) {
 // Released programs and samples name these places. Each now links to the page that has the steps.
 func TestDocs_KeepReleasedAnchors(t *testing.T) {
 	for page, named := range map[string][]string{
+		"frontend.md":   {"log-in-with-auth0-or-another-openid-provider", "use-the-provider-with-your-own-sign-in-page", "call-the-providers-api-for-a-user"},
+		"javascript.md": {"openid-connect", "providers"},
 		"operations.md": {"if-you-lose-the-cluster-key", "restore-a-lost-cluster", "send-backups-to-s3", "the-only-copy-is-damaged"},
 		"one-server.md": {"rehearse-a-restore", "restore-with-compose"},
 		"trouble.md":    {"only-disk-snapshots-are-left"},

@@ -61,6 +61,7 @@ const questions = {
   "my session is too large": "concepts",
   "why doesn't my cookie work": "cookies",
   "I want to use keycloak": "providers",
+  "log in with auth0": "auth0",
   "put a login in front of an app with nginx": "forward-auth",
   "how many nodes": "install#choose-the-number-of-nodes",
   "503 errors": "trouble#writes-fail-or-no-leader-is-elected",

@@ -21,12 +21,12 @@ const smallest = join(inject("dir"), "smallest"); // inside the shop's folder, i
 
 /** Builds the guide's smallest app without its variables. It gets single sign-on, and tabs that follow their session. */
 beforeAll(() => {
-  const guide = readFileSync(join(example, "../../docs/frontend.md"), "utf8");
+  const guide = readFileSync(join(example, "../../docs/auth0.md"), "utf8");
   const files = (from: string): [string, string][] => {
     const section = guide.slice(guide.indexOf(from)).split("\n#")[0]!;
     return [...section.matchAll(/```tsx?\n\/\/ (\S+)\n(.*?)```/gs)].map(([, path, code]) => [path!, code!]);
   };
-  const app = new Map(files("### Log in with Auth0"));
+  const app = new Map(files("## The smallest app"));
   expect(app.size).toBe(5);
   app.set("lib/login.ts", app.get("lib/login.ts")!.replace("\n});", "\n  alwaysAskForPassword: false,\n});"));
   app.set("app/api/session/route.ts", `import { sessions } from "@/lib/login";

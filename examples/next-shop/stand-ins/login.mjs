@@ -45,9 +45,9 @@ const provider = new Provider(`http://127.0.0.1:${PORT}`, {
   ],
   cookies: { keys: [randomUUID()] },
   acrValues: ["aal1", "aal2"],
-  claims: { email: ["email"] },
+  claims: { email: ["email", "email_verified"] },
   conformIdTokenClaims: false, // ID tokens contain the email address
-  findAccount: (_, id) => ({ accountId: id, claims: () => ({ sub: id, email: id.replace("shop|", "") }) }),
+  findAccount: (_, id) => ({ accountId: id, claims: () => ({ sub: id, email: id.replace("shop|", ""), email_verified: true }) }),
   /** Agrees to everything that the shop wants to know, without asking the user. */
   async loadExistingGrant({ oidc }) {
     const grant = new oidc.provider.Grant({ accountId: oidc.session.accountId, clientId: oidc.client.clientId });

@@ -99,6 +99,8 @@ export interface NextHoldfast<Data extends object = AnyData> {
    * Wraps a route handler that uses the session: `export const POST = withSession(handler)`. It rejects writes from other
    * origins, turns errors of the functions above into responses such as 401 and 503, and keeps caches from giving the
    * response to other visitors. Pages and actions need no wrapper.
+   *
+   * **It lets logged-out visitors in.** To require a login, the handler must check the `user_id` that `auth` returns.
    */
   withSession: RouteWrapper;
   /**

@@ -41,7 +41,7 @@ export const cookies = async () => {
       if (cookie.maxAge === 0) browser.cookies.delete(cookie.name);
       else browser.cookies.set(cookie.name, cookie);
     },
-    delete: ({ name }: Pick<Cookie, "name">) => void browser.cookies.delete(name),
+    delete: (which: string | Pick<Cookie, "name">) => void browser.cookies.delete(typeof which === "string" ? which : which.name),
   };
 };
 

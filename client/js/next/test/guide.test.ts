@@ -1,5 +1,4 @@
 import { createTwin } from "@holdfast/node/testing";
-import { readFileSync } from "node:fs";
 import { renderToReadableStream, renderToStaticMarkup } from "react-dom/server";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { Browser as Visitor } from "../../node/test/stores/browser.js";
@@ -7,7 +6,7 @@ import { Provider } from "../../node/test/stores/provider.js";
 import { Browser } from "./browser.js";
 import { Reader } from "./reader.js";
 
-const reader = new Reader("frontend.md");
+const reader = new Reader("frontend.md", "auth0.md");
 const browser = new Browser();
 
 const render = async (path: string) => {
@@ -22,9 +21,8 @@ const submit = async (path: string, fields: Record<string, string>) => {
   return browser.act(() => action(form));
 };
 const shown = (file: string): string => reader.text.split(`// ${file}\n`).at(-1)!.split("```")[0]!;
-/** Returns the shop's lib/login.ts with more options. Another `accept` replaces the guide's. */
-const withOptions = (options: string): string =>
-  shown("lib/login.ts").replace(/ {2}accept: .*/, (own) => (options.includes("accept(") ? options : `${options}\n${own}`));
+/** Returns the shop's lib/login.ts with more options. */
+const withOptions = (options: string): string => shown("lib/login.ts").replace("  accept(", `${options}\n$&`);
 const home = "http://localhost:3000";
 /** Returns the target to which `work` redirects, or "nowhere". Next.js throws a redirect as an error. */
 const leadsTo = (work: Promise<unknown>): Promise<string> =>
@@ -77,7 +75,6 @@ describe("its login at an OpenID provider", () => {
     redirect_uris: [`${home}/login/callback`],
     post_logout_redirect_uris: [`${home}/`],
     backchannel_logout_uri: "http://127.0.0.1:8081/api/backchannel-logout/",
-    grant_types: ["authorization_code", "refresh_token"],
   });
   const atProvider = new Visitor();
 
@@ -91,9 +88,7 @@ describe("its login at an OpenID provider", () => {
     );
     reader.follow("## The first login", "## Log in with Auth0");
     for (const route of ["app/login/callback/route.ts", "app/logout/route.ts"]) reader.write(route, shown(route));
-    reader.follow("## Use the provider with your own", "## React without");
-    const parameters = /authorizationParameters: .*/.exec(reader.text)![0];
-    reader.write("lib/login.ts", withOptions(parameters.replace(" }", ', prompt: "login consent" }')));
+    reader.follow("## Use your own sign-in page", "\n## ");
     reader.compile();
   });
 
@@ -133,7 +128,7 @@ describe("its login at an OpenID provider", () => {
     await finish(await begin(), "ada");
     vi.setSystemTime(Date.now() + secondsLater * 1000);
     const url = new URL(await begin(query));
-    expect([url.searchParams.get("prompt"), url.searchParams.get("max_age")]).toEqual(["login consent", "0"]);
+    expect([url.searchParams.get("prompt"), url.searchParams.get("max_age")]).toEqual(["login", "0"]);
     url.searchParams.delete("prompt");
     url.searchParams.set("max_age", "99999");
     return url;
@@ -210,34 +205,12 @@ describe("its login at an OpenID provider", () => {
     vi.useRealTimers();
   });
 
-  test("gives the server an access token, which is renewed once, and which the browser cannot read", async () => {
-    reader.write("lib/with-tokens.ts", withOptions(/authorizationParameters: [^`]*/.exec(reader.text)![0]));
-    reader.compile();
-    await open("lib/with-tokens.ts", await provider.visit(atProvider, await begin(), "ada"), "callbackHandler");
-    const first = await token();
-    expect(await token()).toBe(first);
-    vi.setSystemTime(Date.now() + 59 * 60_000);
-    await show("app/account/page.tsx"); // keeps the session alive
-    vi.setSystemTime(Date.now() + 2 * 60_000);
-    const [renewed, same] = await Promise.all([token(), token()]);
-    expect([renewed === first, renewed === same]).toEqual([false, true]);
-    const { GET } = await reader.load("app/api/session/route.ts");
-    expect(await (await browser.fetch(GET)).text()).not.toContain(renewed);
-    vi.useRealTimers();
-  });
-
-  test("steps up the session with the callback from the reference", async () => {
-    const reference = readFileSync(new URL("../../../../docs/javascript.md", import.meta.url), "utf8");
-    const accept = withOptions(/async accept\([^`]*/.exec(reference)![0].replace('"org_acme"', "undefined"));
-    reader.write("lib/step-up.ts", `import { redirect } from "next/navigation";\n${accept}`);
-    reader.compile();
+  test("steps up the session", async () => {
     const { auth } = await reader.load("lib/session.ts");
-
     await finish(await begin(), "ada");
     const before = await browser.render(() => auth());
     vi.setSystemTime(Date.now() + 10 * 60_000);
-    const back = await provider.visit(atProvider, await begin("&max_age=0"), "ada");
-    expect(await open("lib/step-up.ts", back, "callbackHandler")).toBe("/account");
+    expect(await finish(await begin("&max_age=0"), "ada")).toBe("/account");
     const after = await browser.render(() => auth());
     expect([after.id, after.auth.time > before.auth.time]).toEqual([before.id, true]);
     vi.useRealTimers();

@@ -8,14 +8,14 @@ import { expect } from "vitest";
 export const example = (path: string): string =>
   readFileSync(new URL(`../../../../examples/${path}`, import.meta.url), "utf8");
 
-/** An application that is built by following a document. */
+/** An application that is built by following documents. */
 export class Reader {
   readonly text: string;
   readonly #application: string;
 
-  constructor(document: string) {
-    this.text = readFileSync(new URL(`../../../../docs/${document}`, import.meta.url), "utf8");
-    this.#application = fileURLToPath(new URL(`../${basename(document)}.generated.d/`, import.meta.url));
+  constructor(...documents: string[]) {
+    this.text = documents.map((name) => readFileSync(new URL(`../../../../docs/${name}`, import.meta.url), "utf8")).join("");
+    this.#application = fileURLToPath(new URL(`../${basename(documents[0]!)}.generated.d/`, import.meta.url));
   }
 
   /**

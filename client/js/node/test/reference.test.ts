@@ -1,4 +1,4 @@
-// Compares docs/javascript.md with the types of the built packages. It turns each list on that page into a type assertion.
+// Compares the reference in the manual with the types of the built packages. It turns each list into a type assertion.
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
 
 const file = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
-const reference = readFileSync(file("../../../../docs/javascript.md"), "utf8");
+const reference = ["javascript", "auth0"].map((page) => readFileSync(file(`../../../../docs/${page}.md`), "utf8")).join("\n");
 
 /** Defines the types that the page names in its interfaces, and in the comments before its tables and lists. */
 const prelude = `

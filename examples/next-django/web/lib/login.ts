@@ -11,12 +11,14 @@ export const { loginHandler, callbackHandler, logoutHandler } = createLogin(sess
   accept,
 });
 
-async function accept({ auth, tokens }: Login): Promise<void> {
+async function accept({ claims, auth, tokens, isStepUp }: Login): Promise<void> {
+  if (isStepUp) return void (await sessions.stepUp(auth)); // a page needs a newer or stronger login
   const body = new URLSearchParams({ id_token: tokens.id_token });
   const response = await fetchDjango("/admit/", { method: "POST", body });
   if (response.status === 403) redirect("/?problem=deactivated");
   if (!response.ok) throw new Error(`Django responded to the login with ${response.status}`);
-  await signIn({ ...(await response.json()), auth });
+  const email = claims.email_verified === true ? String(claims.email) : undefined; // for the console's search
+  await signIn({ ...(await response.json()), auth, email });
   try {
     await django("POST", "/api/me/sync/"); // catches a payment or a deactivation that arrived in between
   } catch (error) {

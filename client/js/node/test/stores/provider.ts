@@ -20,6 +20,8 @@ export class Provider {
   readonly clientSecret = "secret";
   /** Pads the signature of shorter ID tokens. openid-client doesn't check it. */
   idTokenBytes = 0;
+  /** What every user's ID token contains, as far as the scopes allow. */
+  claims: Record<string, unknown> = {};
   readonly #provider: OpenIdProvider;
   readonly fetch: typeof globalThis.fetch;
 
@@ -30,10 +32,12 @@ export class Provider {
       jwks: { keys: [{ ...jwk, kty: "RSA", alg: "RS256", use: "sig" }] },
       cookies: { keys: ["test"] },
       scopes: ["openid", "offline_access", "profile", "email"],
+      claims: { openid: ["sub", "org_id"], profile: ["name", "picture"], email: ["email", "email_verified"] },
+      conformIdTokenClaims: false,
       clients: [{ backchannel_logout_session_required: true, ...metadata }],
       features: { devInteractions: { enabled: false }, backchannelLogout: { enabled: true } },
       interactions: { url: (_context, { uid }) => `/form/${uid}` },
-      findAccount: (_context, sub) => ({ accountId: sub, claims: () => ({ sub }) }),
+      findAccount: (_context, sub) => ({ accountId: sub, claims: () => ({ ...this.claims, sub }) }),
       loadExistingGrant: async ({ oidc }) => {
         const grant = new this.#provider.Grant({ clientId: oidc.client!.clientId, accountId: oidc.session!.accountId! });
         grant.addOIDCScope("openid offline_access profile email");
