@@ -87,8 +87,11 @@ def exchange(token, create, revoke):
 
 
 def seal(text, token):
-    """Encrypts or decrypts a text. The old token is random and encrypts only this text, so a one-time pad is
-    sufficient.
+    """Encrypts or decrypts a new token with a key stream that depends only on the old token.
+
+    There is no nonce, so two racing requests use the same key stream, and so does a repeated import. The two results
+    reveal only the XOR of two tokens with random secrets, and ``exchange`` revokes the loser of a race at once. Don't
+    use this function for a text that can be guessed.
     """
     pad = shake_256(b"holdfast imported token\x00" + token.encode(errors="replace")).digest(len(text))
     return bytes(a ^ b for a, b in zip(text, pad))
