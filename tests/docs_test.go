@@ -103,13 +103,14 @@ func TestDocs_NameOnlyExistingFiles(t *testing.T) {
 	}
 }
 
-// Checks that documents name only tests that exist. In docs/contributing/architecture.md and docs/contributing/decisions, it also checks the
+// Checks that documents name only tests that exist. In the architecture, the decisions, and the Django package's map, it also checks the
 // names of functions and types, which it recognizes by their mixed case.
 func TestDocs_NameOnlyExistingGoIdentifiers(t *testing.T) {
 	t.Chdir("..")
 	namedBy := make(map[string]string)
 	for _, document := range sources(t, "*.md") {
-		aboutCode := document == "docs/contributing/architecture.md" || strings.HasPrefix(document, "docs/contributing/decisions/")
+		aboutCode := document == "docs/contributing/architecture.md" || document == "client/django/django_holdfast/README.md" ||
+			strings.HasPrefix(document, "docs/contributing/decisions/")
 		for _, text := range quoted(t, document) {
 			for name := range strings.SplitSeq(text, ".") {
 				ofLibrary := strings.HasPrefix(text, "raft.")
@@ -173,7 +174,10 @@ func TestDocs_LinksResolve(t *testing.T) {
 // Released programs and samples name these places. Each now links to the page that has the steps.
 func TestDocs_KeepReleasedAnchors(t *testing.T) {
 	for page, named := range map[string][]string{
-		"frontend.md":   {"log-in-with-auth0-or-another-openid-provider", "use-the-provider-with-your-own-sign-in-page", "call-the-providers-api-for-a-user"},
+		"frontend.md": {
+			"log-in-with-auth0-or-another-openid-provider", "use-the-provider-with-your-own-sign-in-page", "call-the-providers-api-for-a-user",
+			"react-without-nextjs", "serve-the-app-from-another-origin",
+		},
 		"javascript.md": {"openid-connect", "providers"},
 		"operations.md": {"if-you-lose-the-cluster-key", "restore-a-lost-cluster", "send-backups-to-s3", "the-only-copy-is-damaged"},
 		"one-server.md": {"rehearse-a-restore", "restore-with-compose"},

@@ -6,7 +6,7 @@ interface Limit {
   reason: string;
 }
 
-/** Each of these is a limit in docs/javascript.md. */
+/** Each of these is a limit in docs/trouble.md. */
 export const limits: Limit[] = [
   {
     cells: / app: (login|update|webhook), (502|new build)$/,

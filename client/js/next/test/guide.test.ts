@@ -6,7 +6,7 @@ import { Provider } from "../../node/test/stores/provider.js";
 import { Browser } from "./browser.js";
 import { Reader } from "./reader.js";
 
-const reader = new Reader("frontend.md", "auth0.md");
+const reader = new Reader("frontend.md", "auth0.md", "react.md");
 const browser = new Browser();
 
 const render = async (path: string) => {
@@ -230,7 +230,7 @@ describe("its login at an OpenID provider", () => {
   });
 });
 
-test("its React application without Next.js compiles", () => {
-  reader.follow("## React without Next.js", "Save the Express server");
+test("the application of docs/react.md compiles", () => {
+  reader.follow("Replace these two files", "Save the Express server");
   reader.compile();
 });

@@ -167,9 +167,9 @@ test.each([true, false])("examples/express-shop logs in and out with a provider 
   server.close();
 });
 
-test("the server of docs/frontend.md keeps the session of a React application", async () => {
+test("the server of docs/react.md keeps the session of a React application", async () => {
   const listen = vi.spyOn(Server.prototype, "listen");
-  await run(examples("../../../../../docs/frontend.md")[0]!.replace("listen(3001)", "listen(0)"));
+  await run(examples("../../../../../docs/react.md")[0]!.replace("listen(3001)", "listen(0)"));
   const server = listen.mock.contexts.at(-1) as Server;
   const browser = new Browser();
   const ask = async (method: string, path: string, body?: object, from = "same-origin") => {
