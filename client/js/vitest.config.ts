@@ -17,7 +17,7 @@ const alias = [
 const project = (name: string): TestProjectInlineConfiguration => ({
   root: file(name),
   resolve: { alias },
-  test: { name, include: ["test/**/*.test.{ts,tsx}"], testTimeout: 120_000 },
+  test: { name, include: ["test/**/*.test.{ts,tsx}"], testTimeout: 120_000, hookTimeout: 120_000 },
 });
 
 // Run at least three test files in parallel, even on two cores: tests that start processes mostly wait.

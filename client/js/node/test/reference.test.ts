@@ -6,7 +6,8 @@ import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
 
 const file = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
-const reference = ["javascript", "auth0"].map((page) => readFileSync(file(`../../../../docs/${page}.md`), "utf8")).join("\n");
+const read = (page: string): string => readFileSync(file(`../../../../docs/${page}`), "utf8");
+const reference = read("javascript.md") + read("auth0.md").split("\n## Reference\n")[1];
 
 /** Defines the types that the page names in its interfaces, and in the comments before its tables and lists. */
 const prelude = `
