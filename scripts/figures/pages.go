@@ -1,8 +1,7 @@
-package tests
+package main
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/holdfastdb/holdfast/internal/testing/results"
@@ -14,8 +13,8 @@ var pageNames = map[string]string{
 }
 
 // pageRatios divides a quantity of the selected pages by that of the same pages with another store, if they have one.
-func (f figures) pageRatios(selects func(results.Page) bool, other string, quantity func(results.Page) float64) (each []float64) {
-	all := record[results.Bench](f.t, "pages").Pages
+func pageRatios(selects func(results.Page) bool, other string, quantity func(results.Page) float64) (each []float64) {
+	all := record[results.Bench]("pages").Pages
 	for _, p := range all {
 		for _, o := range all {
 			if selects(p) && o.Store == other && o.Row == p.Row && o.Page == p.Page && o.Connections == p.Connections {
@@ -33,15 +32,15 @@ func pageRate(p results.Page) float64 { return p.PerSecond }
 
 func isOurs(p results.Page) bool { return strings.HasPrefix(p.Store, "holdfast") }
 
-func (f figures) pages() string {
+func pages() string {
 	rows := []string{"Page | App's CPU time ÷ Redis | App's CPU time ÷ PostgreSQL | Pages per second ÷ Redis | Pages per second ÷ PostgreSQL | Nodes' CPU time"}
-	for _, p := range record[results.Bench](f.t, "pages").Pages {
+	for _, p := range record[results.Bench]("pages").Pages {
 		if p.Connections == 1 || !isOurs(p) || p.Page == "dashboard" {
 			continue
 		}
 		same := func(o results.Page) bool { return o.Row == p.Row && o.Page == p.Page && o.Store == p.Store }
 		ratio := func(other string, quantity func(results.Page) float64) string {
-			if each := f.pageRatios(same, other, quantity); each != nil {
+			if each := pageRatios(same, other, quantity); each != nil {
 				return span(each)
 			}
 			return ""
@@ -50,7 +49,7 @@ func (f figures) pages() string {
 			ratio("redis", appCPU), ratio("postgres", appCPU), ratio("redis", pageRate), ratio("postgres", pageRate), milliseconds(p.StoreCPU/1e3)))
 	}
 	return table(rows) + fmt.Sprintf("\n\nCompared with Redis, your app needs %s more CPU time per page, and %s for a Django read.",
-		f.extraCPU(isOurs), f.extraCPU(ourPage("page-django", "read")))
+		extraCPU(isOurs), extraCPU(ourPage("page-django", "read")))
 }
 
 func ourPage(row, page string) func(results.Page) bool {
@@ -58,9 +57,9 @@ func ourPage(row, page string) func(results.Page) bool {
 }
 
 // extraCPU returns how much more CPU time the app needs for the selected pages than with Redis.
-func (f figures) extraCPU(selects func(results.Page) bool) string {
+func extraCPU(selects func(results.Page) bool) string {
 	var each []float64
-	for _, p := range record[results.Bench](f.t, "pages").Pages {
+	for _, p := range record[results.Bench]("pages").Pages {
 		if selects(p) && p.Page != "dashboard" {
 			each = append(each, (p.AppCPU-p.AppCPU/p.Ratio)/1e3)
 		}
@@ -68,29 +67,14 @@ func (f figures) extraCPU(selects func(results.Page) bool) string {
 	return span(each) + " ms"
 }
 
-// pageRange gives the app's CPU time in one row of the table "pages".
-func (f figures) pageRange(row, page string) string {
-	selects := ourPage(row, page)
-	text := span(f.pageRatios(selects, "redis", appCPU)) + " × Redis"
-	if each := f.pageRatios(selects, "postgres", appCPU); each != nil {
-		text += ", " + span(each) + " × PostgreSQL"
-	}
-	return text
+// toRedis gives the app's CPU time in one row of the table "pages".
+func toRedis(row, page string) string {
+	return span(pageRatios(ourPage(row, page), "redis", appCPU)) + " × Redis"
 }
 
-// dashboardPage returns the example's page with many connections.
-func (f figures) dashboardPage() results.Page {
-	all := record[results.Bench](f.t, "pages").Pages
-	i := slices.IndexFunc(all, func(p results.Page) bool { return p.Page == "dashboard" && p.Connections > 1 })
-	if i < 0 {
-		f.t.Fatal("pages.json has no dashboard")
-	}
-	return all[i]
-}
-
-func (f figures) dashboard() string {
+func dashboard() string {
 	rows := []string{"Connections | Calls per page | CPU time of Next.js | Django | All nodes"}
-	for _, p := range record[results.Bench](f.t, "pages").Pages {
+	for _, p := range record[results.Bench]("pages").Pages {
 		if p.Page == "dashboard" {
 			rows = append(rows, fmt.Sprintf("%d | %.1f | %s | %s | %s", p.Connections, p.Calls,
 				milliseconds(p.AppCPU/1e3), milliseconds(p.BackendCPU/1e3), milliseconds(p.StoreCPU/1e3)))
