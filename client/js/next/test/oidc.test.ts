@@ -144,6 +144,7 @@ test.each<[RequestInit, number]>([
   [{ headers: { "sec-fetch-dest": "empty", accept: "text/html" } }, 303],
   [{ headers: { "sec-fetch-dest": "iframe", accept: "text/html" } }, 303],
   [{ headers: { "sec-fetch-dest": "document" } }, 303],
+  [{ headers: { "sec-fetch-dest": "object", accept: "*/*" } }, 303],
 ])("a request for the login with %j gets status %i", async (init, status) => {
   const { browser, open } = setUp();
   expect([(await open("", init)).status, browser.cookies.size]).toEqual([status, status === 303 ? 1 : 0]);
@@ -159,6 +160,15 @@ test.each<[Record<string, string>, boolean]>([
   const first = target(await open("", { headers }));
   expect([first === `${appUrl}/login?return_to=%2Fcart&moved=1`, browser.cookies.size]).toEqual([moves, moves ? 0 : 1]);
   expect(target(await open("&moved=1", { headers }))).toContain(issuer);
+});
+
+test.each([
+  ["GET", "/login"], // a proxy has stripped the prefix
+  ["POST", "/store/login"],
+])("behind a proxy that hides the host, %s %s begins a login without moving", async (method, path) => {
+  const { browser, handlers } = setUp();
+  const request = new Request(`http://127.0.0.1:3000${path}`, { method, headers: { host: "127.0.0.1:3000" } });
+  expect(target(await browser.act(() => handlers.loginHandler(request)))).toContain(issuer);
 });
 
 test.each([

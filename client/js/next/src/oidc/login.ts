@@ -19,11 +19,8 @@ export function loginHandler(sessions: NextSessions<object>, options: LoginOptio
 
     const settings = settingsOf(sessions, options);
     const url = new URL(request.url);
-    // The attempt's cookie must reach the callback. Move only once, because a proxy may hide the browser's host.
-    if (isOtherHost(request, settings) && !url.searchParams.has("moved")) {
-      url.searchParams.set("moved", "1");
-      return redirect(new URL(settings.appUrl).origin + addBasePath(url.pathname) + url.search);
-    }
+    const moved = addressOnAppHost(request, settings);
+    if (moved) return redirect(moved); // the attempt's cookie must reach the callback
     // Beginning again would trap a user who has canceled, and loop if the provider rejects logins without asking.
     if (url.searchParams.get("problem")) return plainPage(settings, url);
     if (mayUndoLogout(url, jar, settings)) return plainPage(settings, url);
@@ -47,10 +44,17 @@ export function loginHandler(sessions: NextSessions<object>, options: LoginOptio
   };
 }
 
-/** Ignores the port, as cookies do. A request in an app's own test names no host. */
-function isOtherHost({ headers }: Request, { appUrl }: Settings): boolean {
+/** Returns the same address on the host of `appUrl`, if a browser has used another host and can be sent there. */
+function addressOnAppHost({ method, headers, url }: Request, { home }: Settings): string | undefined {
+  const [app, asked] = [new URL(home), new URL(url)];
+  // Cookies ignore the port. A request in an app's own test names no host.
   const host = (headers.get("x-forwarded-host") || headers.get("host"))?.split(",")[0]!.trim();
-  return !!host && host.toLowerCase().replace(/:\d+$/, "") !== new URL(appUrl).hostname;
+  if (!host || host.toLowerCase().replace(/:\d+$/, "") === app.hostname) return undefined;
+  // A proxy may hide the browser's host, so move only once. If it also strips a prefix, the browser's path is unknown.
+  const path = addBasePath(asked.pathname);
+  if (method !== "GET" || asked.searchParams.has("moved") || !path.startsWith(app.pathname)) return undefined;
+  asked.searchParams.set("moved", "1");
+  return app.origin + path + asked.search;
 }
 
 const isBrowsersPrefetch = ({ headers }: Request): boolean =>
@@ -58,8 +62,9 @@ const isBrowsersPrefetch = ({ headers }: Request): boolean =>
 
 /** Reports whether no visitor will see the response. The router of Next.js fetches a link before and after a click. */
 function isBackgroundRequest({ method, headers }: Request): boolean {
-  // A frame is no "document", and neither is a page load through a service worker. Unlike an image, both ask for HTML.
-  const isPage = (headers.get("sec-fetch-dest") ?? "document") === "document" || headers.get("accept")?.includes("text/html");
+  const isDocument = ["document", "object", "embed"].includes(headers.get("sec-fetch-dest") ?? "document");
+  // A frame has another destination, and so does a page load through a service worker. Unlike an image, both ask for HTML.
+  const isPage = isDocument || headers.get("accept")?.includes("text/html");
   return !isPage || method === "HEAD" || headers.has("rsc") || headers.has("next-router-prefetch");
 }
 
