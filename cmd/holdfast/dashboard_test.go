@@ -59,7 +59,6 @@ func TestDashboard_QueriesPassPromtool(t *testing.T) {
 
 func TestDashboard_HasValidPanelsAndMetrics(t *testing.T) {
 	panels := readDashboard(t)
-	known := documented(t)
 	used, ids, taken := make(map[string]bool), make(map[int]string), make(map[[2]int]string)
 	for _, p := range panels {
 		if other := ids[p.ID]; other != "" || p.ID == 0 || p.Title == "" {
@@ -81,7 +80,7 @@ func TestDashboard_HasValidPanelsAndMetrics(t *testing.T) {
 			t.Errorf("panel %q shows nothing, or in no unit", p.Title)
 		}
 		for _, target := range p.Targets {
-			checkSeries(t, "panel "+p.Title, target.Expr, known)
+			checkSeries(t, "panel "+p.Title, target.Expr)
 			for _, name := range seriesName.FindAllString(target.Expr, -1) {
 				used[name] = true
 			}

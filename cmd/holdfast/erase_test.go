@@ -1,7 +1,6 @@
 package main
 
 import (
-	"io/fs"
 	"net/http"
 	"net/url"
 	"os"
@@ -17,23 +16,6 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 	"github.com/holdfastdb/holdfast/session"
 )
-
-// findInFiles returns the distinct matches of a pattern in all files of a directory. It skips zero bytes, which
-// fill most of the files.
-func findInFiles(t *testing.T, dir string, pattern *regexp.Regexp) (found []string) {
-	t.Helper()
-	must.Do(t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || !entry.Type().IsRegular() || entry.Name() == "reserve" {
-			return err
-		}
-		content, err := os.ReadFile(path)
-		for text := range strings.FieldsFuncSeq(string(content), func(r rune) bool { return r == 0 }) {
-			found = append(found, pattern.FindAllString(text, -1)...)
-		}
-		return err
-	}))
-	return session.SortedKeys(found)
-}
 
 // loneNode is a cluster of one node in this process.
 type loneNode struct{ *nodetest.Node }
@@ -181,7 +163,7 @@ func TestUserID_CredentialIsNeverStored(t *testing.T) {
 		}
 	}
 	n.Stop()
-	if stored := findInFiles(t, filepath.Join(n.Cluster.Files.Dir, n.Args[1]), secrets); len(stored) > 0 || secrets.MatchString(n.Logs.String()) {
+	if stored := testkit.FindInFiles(t, filepath.Join(n.Cluster.Files.Dir, n.Args[1]), secrets); len(stored) > 0 || secrets.MatchString(n.Logs.String()) {
 		t.Errorf("the files have %q, and the log %q", stored, secrets.FindAllString(n.Logs.String(), -1))
 	}
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"flag"
 	"io"
 	"io/fs"
 	"net/http"
@@ -16,6 +17,8 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	_ "github.com/holdfastdb/holdfast/internal/testing/uncached"
 )
+
+var update = flag.Bool("update", false, "write the generated parts of the manual anew")
 
 const runningMembers = `"leader":"n1","term":2,"feature_level":5,"healthy":true,"failure_tolerance":1,"members":[
 {"id":"n1","voter":true,"state":"leader","last_contact_ms":85,"disk_free_bytes":84,"disk_size_bytes":100,"healthy":true},

@@ -56,18 +56,17 @@ func readYAML(t *testing.T, name string, into any) {
 // seriesName matches the names of metrics in an expression or a text.
 var seriesName = regexp.MustCompile(`\b(?:holdfast|process|go)_[a-zA-Z0-9_]+\b`)
 
-// checkSeries checks that all metrics in an expression exist. It also accepts the series of a histogram, whose names
-// end in _bucket, _sum or _count.
-func checkSeries(t *testing.T, where, expr string, known families) {
+// checkSeries checks that docs/metrics.md lists all metrics in an expression. It also accepts the series of a histogram,
+// whose names end in _bucket, _sum or _count.
+func checkSeries(t *testing.T, where, expr string) {
 	t.Helper()
+	page := must.Get(os.ReadFile("../../docs/metrics.md"))(t)
 	for _, name := range seriesName.FindAllString(expr, -1) {
-		f := known[name]
-		for _, part := range []string{"_bucket", "_sum", "_count"} {
-			if whole, cut := strings.CutSuffix(name, part); cut && f == nil && known[whole] != nil && known[whole].kind == "histogram" {
-				f = known[whole]
-			}
+		item := name + "[{`]"
+		if i := strings.LastIndex(name, "_"); slices.Contains([]string{"_bucket", "_sum", "_count"}, name[i:]) {
+			item += "|" + name[:i] + "({.*})?` \\(histogram\\)"
 		}
-		if f == nil {
+		if !regexp.MustCompile("\n- `(" + item + ")").Match(page) {
 			t.Errorf("%s uses %s, which is not in docs/metrics.md", where, name)
 		}
 	}
@@ -115,11 +114,10 @@ func TestAlerts_HaveFiringAndSilentTests(t *testing.T) {
 }
 
 func TestAlerts_HaveRealMetricsAndRunbooks(t *testing.T) {
-	known := documented(t)
 	page := must.Get(os.ReadFile(runbooks + "README.md"))(t)
 	var named []string
 	for _, rule := range alertRules(t) {
-		checkSeries(t, rule.Alert, rule.Expr, known)
+		checkSeries(t, rule.Alert, rule.Expr)
 		if slices.Contains(named, rule.Alert) {
 			t.Errorf("%s is there twice", rule.Alert)
 		}

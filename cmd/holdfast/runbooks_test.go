@@ -42,7 +42,6 @@ func checkPage(t *testing.T, where, page string) {
 			}
 		}
 	}
-	known := documented(t)
 	for _, quoted := range inBackquotes.FindAllStringSubmatch(codeBlock.ReplaceAllString(page, ""), -1) {
 		text := quoted[1]
 		command := commandLine.FindStringSubmatch(text)
@@ -51,7 +50,7 @@ func checkPage(t *testing.T, where, page string) {
 		case command != nil:
 			checkCommand(t, root, where, command[1])
 		case strings.HasPrefix(text, "holdfast_"):
-			checkSeries(t, where, text, known)
+			checkSeries(t, where, text)
 		case strings.HasPrefix(text, "--"):
 			if name := strings.Fields(text)[0][2:]; !definesFlag(root, name) {
 				t.Errorf("%s: no command has the flag --%s", where, name)

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/operator"
+	"github.com/holdfastdb/holdfast/cluster/pki"
 	"github.com/holdfastdb/holdfast/cmd/internal/cli/archive"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
 	"github.com/holdfastdb/holdfast/cmd/internal/server/datadir"
@@ -395,4 +396,44 @@ func TestSnapshotDownload_NewestAfterTotalLoss(t *testing.T) {
 	}
 	backUp(n)
 	download(n, "newest", exitDone)
+}
+
+// The test follows "If you lose the cluster key" in docs/recovery.md.
+func TestLostClusterKey_ManualBringsLoginsBack(t *testing.T) {
+	t.Parallel()
+	c := nodetest.NewCluster(t, 1)
+	n := operated(c).Nodes[0]
+	store := func(authorization string) nodetest.Response {
+		return n.Ask("PUT", "/api/sessions/current/provider-tokens/", "Bearer "+c.Service, `{"access_token":"a"}`, "Holdfast-Session", strings.TrimPrefix(authorization, "Session "))
+	}
+	restartWithout := func(path string) {
+		n.Stop()
+		must.Do(t, os.RemoveAll(path))
+		n.Start()
+		n.AwaitReady()
+		operated(c)
+	}
+	ada, dir, backup := n.Login(), filepath.Join(c.Files.Dir, "n1"), filepath.Join(t.TempDir(), "backup")
+	if got := store(ada); got.Status != http.StatusNoContent {
+		t.Fatal(got)
+	}
+
+	must.Do(t, os.WriteFile(c.Files.ClusterKey(), []byte(pki.NewKey().Reveal()), 0o600))
+	restartWithout(filepath.Join(dir, "identity.json"))
+	if got := store(ada); got.Status != http.StatusServiceUnavailable || !strings.Contains(got.Body, "operations.md#if-you-lose-the-cluster-key") {
+		t.Errorf("with the new key: %v", got)
+	}
+	testkit.Eventually(t, "doctor reports it", func() bool {
+		_, out, _ := holdfast(t, []string{"HOLDFAST_KEY=" + c.Operator}, "doctor", "--addr", n.URL)
+		return strings.Contains(out, "can't read Redis values or provider tokens")
+	})
+
+	if code, _, errs := snapshotVerb(c, "save", backup, "--addr", n.URL); code != exitDone {
+		t.Fatal(errs)
+	}
+	restartWithout(dir)
+	mustRestore(c, n, backup, "--sessions", "all")
+	if got := store(ada); got.Status != http.StatusNoContent {
+		t.Errorf("after the restore: %v", got)
+	}
 }

@@ -11,17 +11,22 @@ import (
 	"encoding/pem"
 	"errors"
 	"io"
+	"io/fs"
 	"math/big"
 	"net"
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/internal/testing/harness"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/snapshot"
 )
 
@@ -172,4 +177,21 @@ func EmptyArchive(w io.Writer) error {
 		return err
 	}
 	return archive.Close()
+}
+
+// FindInFiles returns the distinct matches of a pattern in all files of a directory. It skips zero bytes, which
+// fill most of the files.
+func FindInFiles(t *testing.T, dir string, pattern *regexp.Regexp) (found []string) {
+	t.Helper()
+	must.Do(t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.Type().IsRegular() || entry.Name() == "reserve" {
+			return err
+		}
+		content, err := os.ReadFile(path)
+		for text := range strings.FieldsFuncSeq(string(content), func(r rune) bool { return r == 0 }) {
+			found = append(found, pattern.FindAllString(text, -1)...)
+		}
+		return err
+	}))
+	return session.SortedKeys(found)
 }

@@ -1,6 +1,6 @@
 //go:build linux || darwin || freebsd
 
-package main
+package e2e
 
 import (
 	"bufio"

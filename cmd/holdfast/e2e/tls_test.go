@@ -1,4 +1,4 @@
-package main
+package e2e
 
 import (
 	"bufio"
@@ -6,10 +6,11 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/server/node/nodetest"
 	"github.com/holdfastdb/holdfast/internal/testing/harness"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
@@ -62,13 +63,15 @@ func TestTLS_SuggestedRescueKeepsHTTPS(t *testing.T) {
 	c.nodes[1].Kill()
 	c.nodes[2].Kill()
 	survivor := c.nodes[0]
-	_, port, _ := net.SplitHostPort(survivor.HTTPAddr)
-	must.Do(t, remote.TrustOwnNode(port, cert))
-	defer func() { must.Do(t, remote.TrustOwnNode("", cert)) }()
+	// Commands trust the certificate of the node in the user's settings file.
+	home := t.TempDir()
+	own := fmt.Sprintf("HOLDFAST_DATA_DIR=%s\nHOLDFAST_HTTP_ADDR=%s\nHOLDFAST_TLS_CERT=%s\n", survivor.Dir, survivor.HTTPAddr, cert)
+	must.Do(t, os.MkdirAll(filepath.Join(home, ".config/holdfast"), 0o700))
+	must.Do(t, os.WriteFile(filepath.Join(home, ".config/holdfast/holdfast.env"), []byte(own), 0o600))
 
 	var doctor, console string
 	testkit.Eventually(t, "doctor and the console suggest a rescue", func() bool {
-		_, doctor = c.holdfast("doctor", "--addr", "https://"+survivor.HTTPAddr)
+		_, doctor, _ = holdfast(t, []string{"HOME=" + home, "HOLDFAST_KEY=" + c.Operator}, "doctor", "--addr", "https://"+survivor.HTTPAddr)
 		console = survivor.ask("GET", "/cluster/findings/", "Bearer "+c.Operator, "").Body
 		return strings.Contains(doctor, "rescue --addr") && strings.Contains(console, "rescue --addr")
 	})

@@ -1,4 +1,4 @@
-package main
+package e2e
 
 import (
 	"context"
@@ -233,46 +233,6 @@ func TestProviderTokens_SurviveRotationButNotRestore(t *testing.T) {
 	fresh.says(exitDone, "snapshot restore --yes --sessions all "+backup)
 	if got := must.Get(fresh.nodes[0].accessToken(token))(t); got.Member(t, "code") != "no_provider_tokens" || fresh.accepting("Session "+token) != 1 {
 		t.Errorf("after a restore: %v", got)
-	}
-}
-
-// The test follows "If you lose the cluster key" in docs/recovery.md.
-func TestLostClusterKey_ManualBringsLoginsBack(t *testing.T) {
-	t.Parallel()
-	c := nodetest.NewCluster(t, 1)
-	n := operated(c).Nodes[0]
-	store := func(authorization string) nodetest.Response {
-		return n.Ask("PUT", "/api/sessions/current/provider-tokens/", "Bearer "+c.Service, `{"access_token":"a"}`, "Holdfast-Session", strings.TrimPrefix(authorization, "Session "))
-	}
-	restartWithout := func(path string) {
-		n.Stop()
-		must.Do(t, os.RemoveAll(path))
-		n.Start()
-		n.AwaitReady()
-		operated(c)
-	}
-	ada, dir, backup := n.Login(), filepath.Join(c.Files.Dir, "n1"), filepath.Join(t.TempDir(), "backup")
-	if got := store(ada); got.Status != http.StatusNoContent {
-		t.Fatal(got)
-	}
-
-	must.Do(t, os.WriteFile(c.Files.ClusterKey(), []byte(pki.NewKey().Reveal()), 0o600))
-	restartWithout(filepath.Join(dir, "identity.json"))
-	if got := store(ada); got.Status != http.StatusServiceUnavailable || !strings.Contains(got.Body, "operations.md#if-you-lose-the-cluster-key") {
-		t.Errorf("with the new key: %v", got)
-	}
-	testkit.Eventually(t, "doctor reports it", func() bool {
-		_, out, _ := holdfast(t, []string{"HOLDFAST_KEY=" + c.Operator}, "doctor", "--addr", n.URL)
-		return strings.Contains(out, "can't read Redis values or provider tokens")
-	})
-
-	if code, _, errs := snapshotVerb(c, "save", backup, "--addr", n.URL); code != exitDone {
-		t.Fatal(errs)
-	}
-	restartWithout(dir)
-	mustRestore(c, n, backup, "--sessions", "all")
-	if got := store(ada); got.Status != http.StatusNoContent {
-		t.Errorf("after the restore: %v", got)
 	}
 }
 

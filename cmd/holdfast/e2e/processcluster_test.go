@@ -1,4 +1,5 @@
-package main
+// Package e2e tests the built program: it runs clusters of real processes, and the commands that operators use on them.
+package e2e
 
 import (
 	"context"
@@ -6,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"sync"
@@ -18,7 +20,38 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/internal/testing/needed"
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
+	_ "github.com/holdfastdb/holdfast/internal/testing/uncached"
 )
+
+// The program's exit codes.
+const exitDone, exitFailed, exitUsage = 0, 1, 2
+
+// program is the path of the built program.
+var program string
+
+func TestMain(m *testing.M) {
+	dir, err := os.MkdirTemp("", "holdfast-e2e-")
+	if err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(dir)
+	if program, err = harness.Build(context.Background(), dir); err != nil {
+		panic(err)
+	}
+	m.Run()
+}
+
+// holdfast runs a command with the given environment variables only.
+func holdfast(t *testing.T, environ []string, args ...string) (code int, stdout, stderr string) {
+	t.Helper()
+	var out, errs strings.Builder
+	cmd := exec.CommandContext(t.Context(), program, args...)
+	cmd.Env, cmd.Stdout, cmd.Stderr = append([]string{}, environ...), &out, &errs // nil would inherit all variables
+	if err := cmd.Run(); cmd.ProcessState == nil || !cmd.ProcessState.Exited() {
+		t.Fatalf("holdfast %q: %v\n%s", args, err, &errs)
+	}
+	return cmd.ProcessState.ExitCode(), out.String(), errs.String()
+}
 
 // processCluster is a cluster of real processes, which tests can kill and pause.
 type processCluster struct {
@@ -48,14 +81,13 @@ func startProcesses(t *testing.T, size int, flags ...string) *processCluster {
 // mainProcessTest is the only test with processes that `make test` runs.
 const mainProcessTest = "TestLeaderKill_LosesNoRequestsOrWrites"
 
-// newProcesses makes a cluster whose nodes are not started yet. They run this test binary, because building another one
-// would take longer than many tests.
+// newProcesses makes a cluster whose nodes are not started yet.
 func newProcesses(t *testing.T, cfg harness.ClusterConfig) *processCluster {
 	t.Helper()
 	if t.Name() != mainProcessTest {
 		needed.Time(t)
 	}
-	cfg.Bin = "holdfast" // TestMain makes this test binary available under this name
+	cfg.Bin = program
 	cfg.Dir, cfg.Args = t.TempDir(), append([]string{"--insecure-cookies", "--drain-wait", "0s"}, cfg.Args...)
 	c := &processCluster{t: t}
 	var err error

@@ -1,4 +1,4 @@
-package main
+package e2e
 
 import (
 	"os"
@@ -39,7 +39,7 @@ func TestSignals_HandledFromStartupToShutdown(t *testing.T) {
 	testkit.Eventually(t, "the node has checked its data", func() bool { return n.logged("checked all stored data") })
 
 	n.signal(syscall.SIGABRT) // as the watchdog of systemd does
-	if state := n.awaitEnd(); signalOf(state) != syscall.SIGABRT || !n.logged("goroutine ") {
+	if state := n.awaitEnd(); state.Sys().(syscall.WaitStatus).Signal() != syscall.SIGABRT || !n.logged("goroutine ") {
 		t.Errorf("ended by %v, want SIGABRT, and stacks in the log", state)
 	}
 	n.start()

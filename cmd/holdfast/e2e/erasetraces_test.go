@@ -1,4 +1,4 @@
-package main
+package e2e
 
 import (
 	"io"
@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
 // This is an auditor's test: one person has a mark in every field that Holdfast stores, and uses every feature. After the steps in
@@ -74,7 +76,7 @@ func TestEraseUser_LeavesOnlyDocumentedCopies(t *testing.T) {
 	c.converge()
 	for _, n := range c.nodes { // so that the data is in table.db
 		n.stop()
-		if found := findInFiles(t, n.Dir, marks); len(found) < 30 {
+		if found := testkit.FindInFiles(t, n.Dir, marks); len(found) < 30 {
 			t.Errorf("before the erasure, the search finds only %q", found)
 		}
 		n.start()
@@ -87,7 +89,7 @@ func TestEraseUser_LeavesOnlyDocumentedCopies(t *testing.T) {
 	for _, n := range c.nodes {
 		n.stop()
 		c.says(exitDone, "compact --trim-log --data-dir "+n.Dir)
-		if found := findInFiles(t, n.Dir, marks); !slices.Equal(found, documented) {
+		if found := testkit.FindInFiles(t, n.Dir, marks); !slices.Equal(found, documented) {
 			t.Errorf("%s still has %q", n.ID, found)
 		}
 		n.start()

@@ -1,4 +1,4 @@
-package main
+package e2e
 
 // metricNotes adds to the help texts of metrics what neither they nor a runbook say.
 var metricNotes = map[string]string{

@@ -1,4 +1,4 @@
-package main
+package e2e
 
 import (
 	"bytes"
@@ -43,9 +43,9 @@ var realProviders = map[string]realProvider{
 // oidcProvider installs only that package and its dependencies, in the versions that the console's tests use.
 func oidcProvider(t *testing.T, dir, _ string) *exec.Cmd {
 	needed.Program(t, "npm")
-	must.Do(t, os.WriteFile(filepath.Join(dir, "package-lock.json"), must.Get(os.ReadFile("../../api/console/web/package-lock.json"))(t), 0o600))
+	must.Do(t, os.WriteFile(filepath.Join(dir, "package-lock.json"), must.Get(os.ReadFile("../../../api/console/web/package-lock.json"))(t), 0o600))
 	must.Do(t, os.WriteFile(filepath.Join(dir, "package.json"), []byte(`{"dependencies": {"oidc-provider": "*"}}`), 0o600))
-	install := exec.CommandContext(t.Context(), must.Get(filepath.Abs("../../scripts/with-node"))(t),
+	install := exec.CommandContext(t.Context(), must.Get(filepath.Abs("../../../scripts/with-node"))(t),
 		"sh", "-c", "npm install --prefer-offline --ignore-scripts --no-audit --no-fund --no-update-notifier >&2 && node -p process.execPath")
 	install.Dir, install.Stderr = dir, t.Output()
 	return exec.Command(strings.TrimSpace(string(must.Get(install.Output())(t))), "oidc-provider.mjs")

@@ -1,4 +1,4 @@
-package main
+package e2e
 
 import (
 	"bytes"
@@ -24,7 +24,7 @@ import (
 
 var update = flag.Bool("update", false, "write docs/metrics.md anew, from what running nodes show")
 
-const metricsDocument = "../../docs/metrics.md"
+const metricsDocument = "../../../docs/metrics.md"
 
 // family is one item of docs/metrics.md: all series with the same name.
 type family struct {

@@ -1,4 +1,4 @@
-package main
+package e2e
 
 import (
 	"net/http"
@@ -124,7 +124,7 @@ type running struct {
 func (c *processCluster) command(args ...string) *running {
 	c.t.Helper()
 	r := &running{t: c.t}
-	cmd := exec.Command("holdfast", append(args, "--addr", strings.Join(c.Addrs(), ","))...)
+	cmd := exec.Command(program, append(args, "--addr", strings.Join(c.Addrs(), ","))...)
 	cmd.Env = append(cmd.Environ(), settings.Variable("key")+"="+c.Operator)
 	cmd.Stdout, cmd.Stderr = &r.output, &r.output
 	r.Process = must.Get(c.children.Run(cmd))(c.t)

@@ -1,4 +1,4 @@
-package main
+package e2e
 
 import (
 	"net/http"
@@ -19,7 +19,7 @@ func buildRelease(t *testing.T, version string) string {
 	t.Helper()
 	needed.Time(t)
 	program := filepath.Join(t.TempDir(), "holdfast-older")
-	build := exec.Command("../../scripts/build-released", program, version)
+	build := exec.Command("../../../scripts/build-released", program, version)
 	said, err := build.CombinedOutput()
 	if build.ProcessState.ExitCode() == 3 {
 		t.Skipf("NOT CHECKED: %s", said)

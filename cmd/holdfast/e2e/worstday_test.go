@@ -1,6 +1,6 @@
 //lint:file-ignore SA1019 Backups must keep working with X25519 keys.
 
-package main
+package e2e
 
 import (
 	"fmt"
