@@ -23,7 +23,9 @@ func TestRetry_DropsScopeAndPrompt(t *testing.T) {
 func TestBegin_ForcesEntrasLoginOnlyByPrompt(t *testing.T) {
 	for host, want := range map[string]string{"login.microsoftonline.com": "34560000", "sso.example": "0"} {
 		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", "/auth/login", nil)
-		must.Do(t, clientOf(t, host, nil).Begin(w, r, "https://wiki.example/auth/callback", &Attempt{Fresh: true}))
+		c := clientOf(t, host, nil)
+		c.cfg.Seals = func() [][]byte { return [][]byte{make([]byte, 32)} }
+		must.Do(t, c.Begin(w, r, "https://wiki.example/auth/callback", &Attempt{Fresh: true}))
 		query := must.Get(url.Parse(w.Header().Get("Location")))(t).Query()
 		if query.Get("max_age") != want || query.Get("prompt") != "login" {
 			t.Errorf("%s gets %v, want max_age=%s and prompt=login", host, query, want)
