@@ -11,8 +11,8 @@ import {
 import { useRouter as usePagesRouter } from "next/compat/router.js";
 import { Fragment, useEffect, useState, type ReactNode } from "react";
 import { AppRouterSync } from "./app-router.js";
-import { PagesRouterSync } from "./pages-router.js";
 import { configuredBasePath } from "./return-path.js";
+import { PagesRouterSync } from "./router-of-pages.js";
 import { stateOf } from "./tab.js";
 
 export {

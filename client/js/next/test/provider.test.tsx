@@ -5,7 +5,7 @@ import { AppRouterContext, type AppRouterInstance } from "next/dist/shared/lib/a
 import { RouterContext } from "next/dist/shared/lib/router-context.shared-runtime.js";
 import type { NextRouter } from "next/router.js";
 import { EventEmitter } from "node:events";
-import { readFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { act, useState } from "react";
 import { createRoot, type Root } from "react-dom/client";
 import { renderToString } from "react-dom/server";
@@ -372,7 +372,6 @@ describe("the reference's recipe for a JWT in the browser", () => {
   });
 });
 
-test("Next.js 15.0 doesn't take the package's files for its own, which it compiles to CommonJS", () => {
-  const manifest = readFileSync(`${import.meta.dirname}/../package.json`, "utf8");
-  expect(manifest).not.toMatch(/dist\/(client|pages|shared)/);
+test("Next.js doesn't take the package's files for its own, which it compiles to CommonJS", () => {
+  for (const name of readdirSync(`${import.meta.dirname}/../src`)) expect(name).not.toMatch(/^(client|pages|shared)/);
 });

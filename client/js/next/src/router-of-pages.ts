@@ -1,4 +1,5 @@
 // Keeps the pages of the Pages Router in step with the session. The cells in ../routers test each workaround.
+// The name must not begin with "pages": with Babel, Next.js takes "next/dist/pages…" for one of its own files.
 import { useSession } from "@holdfast/react";
 import type { NextRouter } from "next/router.js";
 import { useEffect, useRef, useState } from "react";
