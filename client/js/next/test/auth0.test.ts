@@ -134,6 +134,10 @@ test("a user of Auth0's SDK follows an old link, needs no password, and loses th
   const hours = [idle_expires_at, absolute_expires_at].map((time) => Math.round((Date.parse(time) - Date.parse(created_at)) / 3600_000));
   expect([user_id, ...hours]).toEqual(["ada", 24, 72]);
 
+  browser.cookies.set("__session", { name: "__session", value: "old" });
+  await browser.fetch((await reader.load("app/logout/route.ts")).POST, "", { method: "POST" });
+  expect([await session(), browser.cookies.has("__session")], "a logout deletes it too").toEqual([null, false]);
+
   const stranger = await arrive("login");
   expect(await stranger.finish(await stranger.begin()), "the provider doesn't know this browser").toContain("problem=canceled");
   expect(target((await reader.load("app/auth/callback/route.ts")).GET())).toBe("/login");
