@@ -112,7 +112,7 @@ test("a call that hangs is given up, and does not keep the next from being made"
 test("requests and the stream send the cookie to routes on another origin", async () => {
   const [fetch, EventSource] = [vi.fn(async () => new Response(null, { status: 204 })), vi.fn(class { addEventListener = vi.fn(); })];
   const store = new Store(application.login(), "https://api.example/session", fetch);
-  createStream(store, { EventSource } as unknown as Page).keep();
+  createStream(store, { EventSource } as unknown as Page, () => false).keep();
   await store.actions.signOut();
   expect(EventSource).toHaveBeenCalledWith("https://api.example/session?events", { withCredentials: true });
   expect(fetch).toHaveBeenCalledWith("https://api.example/session", expect.objectContaining({ credentials: "include" }));
