@@ -45,7 +45,7 @@ func main() {
 	}
 }
 
-// generate returns a page as it is, and with the current figures.
+// generate returns the stored text of a page, and the same text with the current figures.
 func generate(page string) (stored, current string) {
 	raw, err := os.ReadFile(page)
 	if err != nil {

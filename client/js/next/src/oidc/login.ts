@@ -63,7 +63,7 @@ const isBrowsersPrefetch = ({ headers }: Request): boolean =>
 /** Reports whether no visitor will see the response. The router of Next.js fetches a link before and after a click. */
 function isBackgroundRequest({ method, headers }: Request): boolean {
   const isDocument = ["document", "object", "embed"].includes(headers.get("sec-fetch-dest") ?? "document");
-  // A frame has another destination, and so does a page load through a service worker. Unlike an image, both ask for HTML.
+  // Frames, and page loads through a service worker, have another Sec-Fetch-Dest. Unlike images, they ask for HTML.
   const isPage = isDocument || headers.get("accept")?.includes("text/html");
   return !isPage || method === "HEAD" || headers.has("rsc") || headers.has("next-router-prefetch");
 }
