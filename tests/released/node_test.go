@@ -121,6 +121,8 @@ func (n *node) open(dir string, c cluster.Config) (err error) {
 	n.Sessions, err = fsm.Open(fsm.Config{
 		Policy: session.DefaultPolicy(), LoginLifetime: time.Hour, Rand: rand.Reader,
 		SealKeys: n.node.SealKeys,
+		// The stored data has a pending FLUSHDB and revoke-all. A sweep would continue them, and change the counts.
+		SweepInterval: 24 * time.Hour,
 	}, n.node, machine)
 	if err == nil {
 		n.features = features.Open(features.Options{}, n.Sessions)
