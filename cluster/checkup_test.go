@@ -443,9 +443,14 @@ func TestCheckup_OneCooldownForTheCluster(t *testing.T) {
 		for range 3 { // the sickness follows the leadership
 			w.heal()
 			w.logs[sick.id].setDelay(time.Second)
-			sick = w.leader(sick.id)
-			handovers = append(handovers, time.Now())
+			successor := w.leader(sick.id)
 			time.Sleep(time.Second) // until the former leader has noticed
+			// The cooldown starts when a leader resigns. The time until its successor leads varies.
+			resigned := sick.node.checkups.last.Load()
+			if resigned == nil {
+				w.t.Fatalf("%s lost its leadership without a handover", sick.id)
+			}
+			sick, handovers = successor, append(handovers, resigned.at)
 		}
 		for i, at := range handovers[1:] {
 			if gap := at.Sub(handovers[i]); gap < handoverCooldown {
