@@ -33,7 +33,7 @@ type sizes struct {
 	turns                  int           // into which the time of a cell is divided
 	warmUps, pageTurns     int           // of each page with each store
 	pairs                  int           // number of requests with each kind of invalid token
-	userStep               int           // by which the row capacity changes its active users
+	activeUsers            int           // of the row capacity
 	realMinute             time.Duration // how long a user's minute lasts in that row
 	lives                  float64       // logins per second of the row life
 	minute                 time.Duration // how long a user's minute lasts in that row
@@ -46,11 +46,11 @@ type sizes struct {
 var (
 	fullSizes = sizes{
 		few: 10_000, some: 100_000, many: 1_000_000, large: 3_000_000, active: 2000, users: 300, repeats: 10, peerKills: 5, turns: 5, warmUps: 2, pageTurns: 7, pairs: 10_000, lives: 60, minute: 4 * time.Second, idle: 12 * time.Second,
-		cell: 5 * time.Second, baseline: 10 * time.Second, election: time.Second, userStep: 2500, realMinute: time.Minute,
+		cell: 5 * time.Second, baseline: 10 * time.Second, election: time.Second, activeUsers: 2500, realMinute: time.Minute,
 	}
 	smokeSizes = sizes{
 		few: 500, some: 2_000, many: 5_000, large: 5_000, active: 100, users: 40, repeats: 1, peerKills: 1, turns: 1, pageTurns: 1, pairs: 200, lives: 5, minute: 200 * time.Millisecond, idle: 4 * time.Second,
-		cell: 100 * time.Millisecond, baseline: time.Second, election: 50 * time.Millisecond, userStep: 1, realMinute: 300 * time.Millisecond,
+		cell: 100 * time.Millisecond, baseline: time.Second, election: 50 * time.Millisecond, activeUsers: 3, realMinute: 300 * time.Millisecond,
 	}
 )
 
@@ -67,6 +67,7 @@ func parseFlags(args []string) (config, error) {
 	flags.StringVar(&cfg.clients, "clients", "", "another checkout whose client libraries the page rows use, such as the previous release")
 	flags.IntVar(&cfg.runs, "runs", 1, "how often each load is measured")
 	flags.IntVar(&cfg.large, "large", 0, "number of sessions in the large store; by default 3 million")
+	flags.IntVar(&cfg.activeUsers, "users", 0, "number of active users in the row capacity; by default 2,500")
 	flags.StringVar(&cfg.record, "record", "", "file for the results")
 	flags.StringVar(&cfg.commit, "commit", "", "commit of the binary, for -record")
 	flags.BoolVar(&cfg.small, "small", false, "measure without the large store")
@@ -93,17 +94,18 @@ func parseFlags(args []string) (config, error) {
 	if cfg.rows, err = selectRows(rows); err != nil {
 		faults = append(faults, fmt.Errorf("-rows: %w", err))
 	}
-	if rows == "" && !cfg.quick { // a full run of this row takes 20 minutes
+	if rows == "" && !cfg.quick { // a full run of this row takes over 20 minutes
 		cfg.rows = slices.DeleteFunc(cfg.rows, func(row string) bool { return row == capacityRow })
 	}
-	if cfg.runs < 1 || cfg.large < 0 {
-		faults = append(faults, errors.New("-runs and -large must be positive"))
+	if cfg.runs < 1 || cfg.large < 0 || cfg.activeUsers < 0 {
+		faults = append(faults, errors.New("-runs, -large, and -users must be positive"))
 	}
 	chosen := fullSizes
 	if cfg.quick {
 		chosen = smokeSizes
 	}
 	chosen.large = cmp.Or(cfg.large, chosen.large)
+	chosen.activeUsers = cmp.Or(cfg.activeUsers, chosen.activeUsers)
 	cfg.sizes = chosen
 	if cfg.dir == "" {
 		cfg.dir = defaultDir(cfg.quick)

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,7 +25,7 @@ const (
 )
 
 // frontend makes the calls of Next.js with Django, and holds an event stream for each visit. It counts failed calls instead
-// of returning them. Only a lost login is an error.
+// of returning them.
 type frontend struct {
 	*cluster
 	*pools
@@ -34,8 +35,11 @@ type frontend struct {
 	streams  sync.WaitGroup
 	open     atomic.Int64 // streams
 
+	lastStart time.Time // of a node
+
 	mu      sync.Mutex
 	logouts []*visit // that were acknowledged
+	missing []string // IDs of sessions that were rejected in the middle of their visits
 }
 
 func newFrontend(visiting context.Context, c *cluster, minute time.Duration) *frontend {
@@ -61,12 +65,14 @@ func (f *frontend) read(ctx context.Context, v *visit) error {
 		header = strongRead
 	}
 	_, err := f.call(ctx, v, http.MethodGet, "current", header, nil)
-	return lostLogin(err)
+	f.noteMissing(v, err)
+	return nil
 }
 
 func (f *frontend) update(ctx context.Context, v *visit, step uint64) error {
 	_, err := f.call(ctx, v, http.MethodPatch, "current", "", updateBody(step))
-	return lostLogin(err)
+	f.noteMissing(v, err)
+	return nil
 }
 
 func (f *frontend) logout(ctx context.Context, v *visit) error {
@@ -78,11 +84,41 @@ func (f *frontend) logout(ctx context.Context, v *visit) error {
 	return nil
 }
 
-func lostLogin(err error) error {
-	if errors.Is(err, errNotFound) {
-		return errors.New("an acknowledged login was lost")
+// noteMissing ends a visit whose session is gone, and keeps the session's ID for checkMissing.
+func (f *frontend) noteMissing(v *visit, err error) {
+	if !errors.Is(err, errNotFound) {
+		return
 	}
-	return nil
+	id, _, _ := strings.Cut(strings.TrimPrefix(v.token, "hfs_"), ".")
+	v.token = ""
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.missing = append(f.missing, id)
+}
+
+// checkMissing returns how many sessions have expired in the middle of their visits, as they do in an outage of a minute or two.
+// It returns an error if a session is gone without an event "expired", because the cluster has then lost it.
+func (f *frontend) checkMissing(ctx context.Context) (expired int, err error) {
+	f.mu.Lock()
+	missing := f.missing
+	f.missing = nil
+	f.mu.Unlock()
+	for _, id := range missing {
+		err := harness.Poll(ctx, outageLimit, func() error { // the sweeper may be behind
+			_, events, err := get(ctx, f.Nodes[0], "/api/events/?consistency=strong&session_id="+id, "Bearer "+f.Service)
+			switch {
+			case err != nil || bytes.Contains(events, []byte(`"type":"expired"`)):
+				return err
+			case bytes.Contains(events, []byte(`"type":"created"`)):
+				return fmt.Errorf("it hasn't expired, and its events are %s", events)
+			}
+			return harness.Permanent{Err: errors.New("an acknowledged login was lost")}
+		})
+		if err != nil {
+			return 0, fmt.Errorf("session %s was rejected: %w", id, err)
+		}
+	}
+	return len(missing), nil
 }
 
 // checkLogouts returns an error if the leader still has a session whose logout was acknowledged. It returns how many it has
@@ -91,6 +127,8 @@ func (f *frontend) checkLogouts(ctx context.Context) (checked int, err error) {
 	f.mu.Lock()
 	logouts := slices.Clone(f.logouts)
 	f.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, outageLimit)
+	defer cancel()
 	for _, v := range logouts {
 		if time.Since(v.due) > time.Minute {
 			continue
@@ -106,7 +144,7 @@ func (f *frontend) checkLogouts(ctx context.Context) (checked int, err error) {
 // call makes one call, and adds it to the tally.
 func (f *frontend) call(ctx context.Context, v *visit, method, route, header string, body []byte) ([]byte, error) {
 	if v.token == "" && method != http.MethodPost {
-		return nil, errors.New("the visit's login has failed")
+		return nil, errors.New("the visit has no session")
 	}
 	writes := method != http.MethodGet
 	if writes {
@@ -130,6 +168,7 @@ func (f *frontend) call(ctx context.Context, v *visit, method, route, header str
 		}
 		if err != nil {
 			s.failed++
+			s.lastFailure = now
 		} else if writes || header == strongRead {
 			s.pause, s.leaderResponded = max(s.pause, now.Sub(s.leaderResponded)), now
 		}
@@ -227,6 +266,7 @@ type observed struct {
 	reads, writes   []time.Duration // from when each call was due
 	sendDelays      []time.Duration // how late this program began each call
 	failed          int
+	lastFailure     time.Time
 	pause           time.Duration // the longest time without a successful call through the leader
 	leaderResponded time.Time
 

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -22,17 +23,41 @@ func frontendOf(t *testing.T, node http.HandlerFunc) *frontend {
 	return f
 }
 
-func TestFrontend_NoticesLostLoginsAndLogouts(t *testing.T) {
-	for status, loginLost := range map[int]bool{http.StatusOK: false, http.StatusUnauthorized: true} {
+func TestFrontend_NoticesLostLogouts(t *testing.T) {
+	for status, isLost := range map[int]bool{http.StatusOK: true, http.StatusUnauthorized: false} {
 		f := frontendOf(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
-		v := &visit{token: "token", due: time.Now()}
-		if err := f.read(t.Context(), v); (err != nil) != loginLost {
-			t.Errorf("a read with status %d returned %v", status, err)
-		}
-		must.Do(t, f.logout(t.Context(), v))
-		if _, err := f.checkLogouts(t.Context()); (err == nil) != loginLost {
+		must.Do(t, f.logout(t.Context(), &visit{token: "token", due: time.Now()}))
+		if _, err := f.checkLogouts(t.Context()); (err != nil) != isLost {
 			t.Errorf("the check of logouts with status %d returned %v", status, err)
 		}
+	}
+}
+
+func TestFrontend_TellsExpiredSessionsFromLostOnes(t *testing.T) {
+	b := &bench{config: config{bin: "../../bin/holdfast"}, work: t.TempDir()}
+	t.Cleanup(b.children.KillAll)
+	c := must.Get(b.startCluster(t.Context(), 0, harness.ClusterConfig{Args: []string{"--touch-interval=100ms"}}))(t)
+	f := newFrontend(t.Context(), c, time.Minute)
+	t.Cleanup(f.close)
+	v := new(visit)
+	token := tokenIn(must.Get(f.call(t.Context(), v, http.MethodPost, "create", "", []byte(`{"idle_timeout":"1s"}`)))(t))
+	readUntilRejected := func(token string) {
+		v.token = token
+		for range 10 {
+			must.Do(t, harness.Pause(t.Context(), 1500*time.Millisecond))
+			if must.Do(t, f.read(t.Context(), v)); v.token == "" {
+				return
+			}
+		}
+		t.Fatal("the session is still accepted")
+	}
+	readUntilRejected(token)
+	if expired, err := f.checkMissing(t.Context()); expired != 1 || err != nil {
+		t.Errorf("after an idle timeout, %d sessions have expired: %v", expired, err)
+	}
+	readUntilRejected("hfs_00000000-0000-7000-8000-000000000000" + token[strings.Index(token, "."):])
+	if _, err := f.checkMissing(t.Context()); err == nil || !strings.Contains(err.Error(), "login was lost") {
+		t.Errorf("for a session that the cluster doesn't know, the check returned %v", err)
 	}
 }
 

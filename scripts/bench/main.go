@@ -5,7 +5,7 @@
 //
 //   - A page (pages.go) is a request to a web application, with its sessions in Holdfast, Redis, or PostgreSQL.
 //   - A session's whole life (life.go) is a steady load of visits, from the login to the logout or the expiry.
-//   - The capacity (capacity.go) is how many such visits of Next.js with Django a cluster carries at once, with their event streams.
+//   - The capacity (capacity.go) is thousands of such visits of Next.js with Django at once, with their event streams.
 //   - A cell (cells.go) is a load of one kind, such as 64 clients that create sessions. It is measured with a normal and with
 //     a large store, and with the peers NATS and Redis (peers.go).
 //   - The Redis port (redisport.go) is compared with redis-server, and forward authentication (forwardauth.go) with oauth2-proxy.

@@ -41,8 +41,8 @@ func TestBench_MeasuresEveryRowOnRealNodes(t *testing.T) {
 	if n := strings.Count(out.String(), "\n"); len(recorded.Pages)+len(recorded.Lives)+len(recorded.Loads)+len(recorded.Cells)+len(recorded.Events) != n || recorded.Commit != "abc" || !strings.Contains(recorded.Versions["redis"], "v=") {
 		t.Errorf("%d results were printed, and the file has %+v", n, recorded)
 	}
-	if run := recorded.Loads[0]; run.PerSecond == 0 || run.Kills[0].Elections == 0 {
-		t.Errorf("the row capacity made no calls, or saw no election: %+v", run)
+	if run := recorded.Loads[0]; run.PerSecond == 0 || run.Kills[leaderKills-1].Elections == 0 || run.Restart.Elections == 0 {
+		t.Errorf("the row capacity made no calls, or missed an election: %+v", run)
 	}
 }
 

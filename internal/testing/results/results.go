@@ -104,7 +104,7 @@ type Load struct {
 	StreamsRejected int   `json:"streams_rejected"`
 
 	Kills   []Disruption `json:"kills"`            // of the leader
-	Restart Disruption   `json:"restart,omitzero"` // of all nodes in turn, only after a load that was held
+	Restart Disruption   `json:"restart,omitzero"` // of all nodes in turn
 }
 
 // Held reports whether the cluster carried the load before its leader was killed.
@@ -119,7 +119,9 @@ type Disruption struct {
 	Elections       uint64  `json:"elections"`           // by how much the term rose
 	PeakResident    float64 `json:"peak_resident_bytes"` // of any node, since it started
 	Failed          int     `json:"failed"`
-	Pause           float64 `json:"pause_us"` // without a successful call through the leader
+	Recovery        float64 `json:"recovery_us"` // from the last start of a node to the last failed call
+	Expired         int     `json:"expired"`     // sessions whose idle timeout ran out in the middle of a visit
+	Pause           float64 `json:"pause_us"`    // without a successful call through the leader
 	Slowest         float64 `json:"slowest_call_us"`
 	StreamsBroken   int     `json:"streams_broken"`
 	StreamsRejected int     `json:"streams_rejected"`
