@@ -51,6 +51,8 @@ export interface Browser {
   /** Opens a tab, and returns the handles of the former tab and the new one. */
   newTab(): Promise<[string, string]>;
   switchTo(tab: string): Promise<void>;
+  /** Makes the page believe that its tab is hidden, or visible. A headless browser never hides a tab. */
+  hide(isHidden: boolean): Promise<void>;
   closeTab(): Promise<void>;
   close(): Promise<void>;
 }
@@ -105,6 +107,9 @@ export async function launch(engine: Engine): Promise<Browser> {
       return [former, handle];
     },
     switchTo: (handle) => send("POST", "/window", { handle }),
+    hide: (isHidden) => browser.run(`
+      Object.defineProperty(document, "hidden", { value: ${isHidden}, configurable: true });
+      document.dispatchEvent(new Event("visibilitychange", { bubbles: true }))`),
     closeTab: () => send("DELETE", "/window"),
     async close() {
       await send("DELETE", "").then(kill, kill);

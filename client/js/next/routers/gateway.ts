@@ -31,12 +31,12 @@ export class Gateway {
   #open = new Set<ServerResponse>();
   #used = 0;
 
-  async listen(): Promise<this> {
+  async listen(host = "127.0.0.1"): Promise<this> {
     const server = createServer((asked, response) => this.#serve(asked, response).catch(() => response.destroy()));
     server.keepAliveTimeout = 0;
-    await once(server.listen(0, "127.0.0.1"), "listening");
+    await once(server.listen(0, host), "listening");
     const { port } = server.address() as AddressInfo;
-    [this.url, this.elsewhere] = [`http://127.0.0.1:${port}`, `http://localhost:${port}/elsewhere`];
+    [this.url, this.elsewhere] = [`http://${host}:${port}`, `http://localhost:${port}/elsewhere`];
     return this;
   }
 

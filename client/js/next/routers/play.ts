@@ -82,11 +82,6 @@ export async function play(cell: Sequence, { router, browser, gateway, holdfast 
     if (!cell.typesNothing) await browser.run(`${input}.value = "draft"`);
   }
 
-  // A headless browser never hides a tab.
-  const hide = (hidden: boolean): Promise<void> => browser.run(`
-    Object.defineProperty(document, "hidden", { value: ${hidden}, configurable: true });
-    document.dispatchEvent(new Event("visibilitychange", { bubbles: true }))`);
-
   /** Looks until the result has lasted. It counts looks instead of time, so that a slow machine gets longer. */
   async function settle(wanted: string): Promise<string[]> {
     const mayReloadLate = wanted !== "elsewhere" && (cell.isDeployed || cell.page === "account");
@@ -144,14 +139,14 @@ export async function play(cell: Sequence, { router, browser, gateway, holdfast 
 
   const [first, second] = await browser.newTab();
   await open();
-  if (cell.secondTab === "hidden") await hide(true);
+  if (cell.secondTab === "hidden") await browser.hide(true);
   await browser.switchTo(first);
   const faults = await act();
   // The user changes tabs. A former user's data must be gone before that.
   const changesTabs = cell.secondTab === "hidden" && cell.from === cell.to;
-  if (changesTabs) await hide(true);
+  if (changesTabs) await browser.hide(true);
   await browser.switchTo(second);
-  if (changesTabs) await hide(false);
+  if (changesTabs) await browser.hide(false);
   if (!faults.length) faults.push(...(await settle(cell.page)));
   await browser.closeTab();
   await browser.switchTo(first);

@@ -1,7 +1,7 @@
 // Tests SessionProvider with the real routers of Next.js, in three browser engines, on a real node. A cell is one
 // sequence in one engine, build, and router. `make test-routers ARGS=…` passes these arguments:
 //
-//   PATTERN      only the cells whose titles match, such as '^webkit.15.app:.logout'
+//   PATTERN      only the cells whose titles match, such as '^webkit.15.app:.logout' or 'displaced'
 //   --short      only the cells of CI
 //   --rounds=N   repeats each cell
 //   --no-build   reuses the last builds
@@ -11,6 +11,7 @@ import { startServer } from "@holdfast/server";
 import { execFileSync, spawn } from "node:child_process";
 import { cpSync, readFileSync, rmSync } from "node:fs";
 import { parseArgs } from "node:util";
+import { playDisplaced } from "./displaced.ts";
 import { engines, launch, type Browser, type Engine } from "./driver.ts";
 import { inCI, limits } from "./expected.ts";
 import { Gateway } from "./gateway.ts";
@@ -40,12 +41,15 @@ const { values, positionals: [pattern = ""] } = parseArgs({
 process.chdir(import.meta.dirname);
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1)); // "exit" ends the children
 
+const built = new Set<string>();
+
 /** Builds and starts the site, and returns its port. */
-function serve({ dir, env }: Build): Promise<number> {
+function serve({ dir, env }: Pick<Build, "dir" | "env">): Promise<number> {
   const next = "../node_modules/next/dist/bin/next";
   const cluster = { HOLDFAST_ADDR: node.addresses, HOLDFAST_KEY: node.key };
   const options = { cwd: dir, env: { ...process.env, ...env, ...cluster, NEXT_TELEMETRY_DISABLED: "1" } };
-  if (!values["no-build"]) {
+  if (!values["no-build"] && !built.has(dir)) {
+    built.add(dir);
     rmSync(dir, { recursive: true, force: true }); // the cache of Next.js misses changes in node_modules
     cpSync("site", dir, { recursive: true });
     for (const name of ["node", "react", "next"]) {
@@ -73,7 +77,8 @@ const cells = engines
   .filter(({ only, router, leaves, engine }) => (only ?? router) === router && (leaves || engine === "chromium"))
   .filter(({ title }) => title.match(pattern) && (!values.short || inCI.some((each) => each.test(title))))
   .flatMap((cell) => Array.from({ length: Number(values.rounds) }, () => cell));
-if (!cells.length) throw new Error(`no cell matches ${pattern}`);
+const displacedIn = engines.filter((engine) => `${engine} displaced`.match(pattern));
+if (!cells.length && !displacedIn.length) throw new Error(`no cell matches ${pattern}`);
 
 const node = await startServer({ flags: ["--touch-interval=1s"] });
 const holdfast = new Holdfast({ addresses: node.addresses, key: node.key });
@@ -100,6 +105,19 @@ async function work(browser: Browser, queue: typeof cells): Promise<void> {
   await browser.close();
 }
 
+async function displace(engine: Engine, browser: Browser, port: number): Promise<void> {
+  const faults = await playDisplaced(browser, port, holdfast).catch((error: Error) => [error.message]);
+  const result = faults.length ? "FAIL" : "ok";
+  counts[result]++;
+  console.log([result, `${engine} displaced`, faults.join("; ")].join("\t"));
+  await browser.close();
+}
+
+// These wait for minutes, so they run beside all other cells.
+const waiting: Promise<void>[] = [];
+const crowded = displacedIn.length ? await serve({ dir: "16/plain", env: { ONE_STREAM: "1" } }) : 0;
+for (const engine of displacedIn) waiting.push(displace(engine, await launch(engine), crowded));
+
 for (const engine of engines) {
   const [queue, workers] = [cells.filter((cell) => cell.engine === engine), [] as Promise<void>[]];
   const wanted = Math.min(mostBrowsers[engine], queue.length / 3);
@@ -108,6 +126,7 @@ for (const engine of engines) {
   await Promise.all(workers);
   console.log(`${engine} was done after ${process.uptime().toFixed()} s`);
 }
+await Promise.all(waiting);
 console.log(`routers: ${counts.ok} passed, ${counts.FAIL} failed\n${counts.limit} more cells showed a known limit`);
 await node.stop();
 process.exit(counts.FAIL ? 1 : 0);

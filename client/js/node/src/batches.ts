@@ -1,6 +1,6 @@
 import { Answer } from "./answer.js";
 import type { Patience } from "./attempt-timeout.js";
-import { afterThisTurn } from "./builtins.js";
+import { afterThisTurn, isWorkers } from "./builtins.js";
 import type { UnavailableError } from "./errors.js";
 import type { Kind } from "./nodes.js";
 import type { Request } from "./transport.js";
@@ -52,7 +52,7 @@ const batchable = /^(?:(?:GET|PATCH) \/api\/sessions\/current\/$|\w+ \/api\/item
  * tracks the calls of each page that go through its own `fetch`.
  */
 export const canShareRequests = (usesFetch: boolean = true): boolean =>
-  !!afterThisTurn && Reflect.get(globalThis, "navigator")?.userAgent !== "Cloudflare-Workers" && !(usesFetch && globalThis.process.env["NEXT_RUNTIME"]);
+  !!afterThisTurn && !isWorkers() && !(usesFetch && globalThis.process.env["NEXT_RUNTIME"]);
 
 /**
  * Sends the calls of one turn of the event loop in one request. A call only joins a batch that hasn't been sent, so a

@@ -10,6 +10,7 @@ import type { WebOptions } from "./options.js";
 import { Origins } from "./origin.js";
 import { plainHttpOrigin } from "./plain-http.js";
 import { Proxies, type Connection } from "./proxies.js";
+import { StreamLimit } from "./stream-limit.js";
 
 /** The maximum number of requests for short tokens, such as for different services, whose tokens are kept. */
 const rememberedSources = 100;
@@ -28,6 +29,7 @@ export class Application<Data extends object = AnyData> {
   readonly secure: boolean;
   readonly cookie: CookieSettings;
   readonly origins: Origins;
+  readonly streamLimit: StreamLimit;
   /**
    * For each request whose token a login has replaced: the token of an anonymous session that lasts only for this
    * request. Its cookie would overwrite the login's.
@@ -50,6 +52,7 @@ export class Application<Data extends object = AnyData> {
     this.origins = new Origins(options.trustedOrigins);
     this.#proxies = options.trustedProxies === undefined ? undefined : new Proxies(options.trustedProxies);
     this.#warn = options.warn ?? ((message) => console.warn(message));
+    this.streamLimit = new StreamLimit(options.maxStreams, this.#warn);
   }
 
   /** Returns the visitor's IP address. */

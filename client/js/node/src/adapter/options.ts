@@ -52,4 +52,10 @@ export interface WebOptions<Data extends object = AnyData> extends HoldfastOptio
    * it, only the routes for @holdfast/react and `visit` do.
    */
   trustedOrigins?: readonly string[] | undefined;
+  /**
+   * How many event streams of browsers this process holds: a positive integer or `Infinity`. Beyond that, a new stream
+   * displaces the oldest, whose tabs poll for 5 to 10 minutes. Default: as many as fit into a third of the heap, at
+   * 100 KB each. Bun, and Node.js before 20.16 or 22.3, have no default limit. Cloudflare Workers ignore the option.
+   */
+  maxStreams?: number | undefined;
 }

@@ -3,20 +3,25 @@
  * would otherwise never exit.
  */
 
+/** Ends an open stream. */
+type End = (reason?: "displaced") => void;
+
 interface Streams {
-  /** Each function ends an open stream. */
-  open: Set<() => void>;
+  /** The oldest comes first. */
+  open: Set<End>;
   /** The signals that have a listener of this module. */
   watched: Set<string>;
   /** When the last signal arrived, by `performance.now()`. */
   signaled: number;
+  /** When the last warning about displaced streams was logged. */
+  warned?: number;
 }
 
 /** Milliseconds after a signal in which new streams end at once. A process may also ignore the signal and keep running. */
 const stoppingMs = 60_000;
 
 /** All copies of this package in a process share one object, and so one listener for each signal. */
-function streams(): Streams {
+export function streams(): Streams {
   const shared = globalThis as unknown as Record<symbol, Streams | undefined>;
   return (shared[Symbol.for("@holdfast/node streams")] ??= { open: new Set(), watched: new Set(), signaled: -Infinity });
 }
@@ -46,7 +51,7 @@ export function watchSignals(): void {
 }
 
 /** Calls `end` when the process is told to stop, or now if it is stopping. Returns a function that cancels this. */
-export function onShutdown(end: () => void): () => void {
+export function onShutdown(end: End): () => void {
   watchSignals();
   const { open, signaled } = streams();
   if (performance.now() - signaled < stoppingMs) {

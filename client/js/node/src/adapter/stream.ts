@@ -1,6 +1,7 @@
 import type { UnderlyingSource } from "node:stream/web";
 import type { OwnEvent } from "../types.js";
 import { onShutdown } from "./shutdown.js";
+import type { StreamLimit } from "./stream-limit.js";
 
 /** Milliseconds between two comments in a stream without events. The comments keep proxies from closing the stream. */
 const pulseMs = 15_000;
@@ -8,23 +9,34 @@ const pulseMs = 15_000;
 /** Milliseconds until a browser reconnects after the cluster has rejected its stream. It then reads the session, too. */
 const rejectedMs = 30_000;
 
+/** Returns the milliseconds until a browser reconnects after its stream has made room. A visible tab polls in that time. */
+const displacedMs = (): number => Math.round(300_000 * (1 + Math.random()));
+
 /**
  * Returns a response that sends each event immediately, as Server-Sent Events. `no-transform` disables compression in
  * Next.js and in the `compression` middleware of Express, which would delay events. X-Accel-Buffering disables the
  * buffer of nginx. `Connection: close` keeps the browser from reconnecting to a server that is shutting down.
  *
- * `stop` must end `events`. It is called when the browser disconnects or the process is told to stop. The next event is
- * requested only when the browser reads, so a slow browser does not fill the memory of this process.
+ * `stop` must end `events`. It is called when the browser disconnects, the stream is displaced, or the process is told to
+ * stop. The next event is requested only when the browser reads, so a slow browser does not fill the memory of this process.
  */
-export function eventStream(events: AsyncIterable<OwnEvent>, stop: () => void): Response {
+export function eventStream(events: AsyncIterable<OwnEvent>, stop: () => void, limit?: StreamLimit): Response {
   const encoder = new TextEncoder();
   const iterator = events[Symbol.asyncIterator]();
   let next: Promise<IteratorResult<OwnEvent> | "rejected"> | undefined;
   let forget: (() => void) | undefined;
+  let isDisplaced = false;
   const source: UnderlyingSource<Uint8Array> = {
     start: (controller) => controller.enqueue(encoder.encode("retry: 1000\n\n")),
     async pull(controller) {
-      forget ??= onShutdown(stop); // not earlier: if the visitor has left, Next.js neither reads nor cancels the body
+      // Not earlier: if the visitor has left, Next.js neither reads nor cancels the body.
+      if (!forget) {
+        limit?.makeRoom();
+        forget = onShutdown((reason) => {
+          isDisplaced = reason === "displaced";
+          stop();
+        });
+      }
       next ??= iterator.next().catch(() => "rejected");
       let timer: ReturnType<typeof setTimeout>;
       const pulse = new Promise<undefined>((resolve) => {
@@ -36,10 +48,10 @@ export function eventStream(events: AsyncIterable<OwnEvent>, stop: () => void): 
         return controller.enqueue(encoder.encode(":\n\n"));
       }
       next = undefined;
-      if (result === "rejected") {
-        controller.enqueue(encoder.encode(`retry: ${rejectedMs}\n\n`));
-      }
       if (result === "rejected" || result.done) {
+        if (result === "rejected" || isDisplaced) {
+          controller.enqueue(encoder.encode(`retry: ${isDisplaced ? displacedMs() : rejectedMs}\n\n`));
+        }
         forget();
         return controller.close();
       }
