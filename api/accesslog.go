@@ -19,22 +19,37 @@ var secretText = regexp.MustCompile(`(?i:hf[skorp]_)(?:(?:[A-Za-z\d+/]|%2[BbFf])
 // maxLoggedPath limits the length of a path in a log line.
 const maxLoggedPath = 512
 
-// writeAccessLog logs a completed call. If Config.AccessLog is AccessLogErrors, it skips health checks and all responses
-// with a status below 500. Every request of operators and support staff is also logged as "audit", except for successful
+// maxFailuresLogged limits the failed requests that AccessLogErrors logs in a second. A node without a quorum fails all
+// requests, and would fill its disk.
+const maxFailuresLogged = 100
+
+// writeAccessLog logs a completed call. If Config.AccessLog is AccessLogErrors, it skips health checks, all responses
+// with a status below 500, and streams beyond the node's limit. Failures above maxFailuresLogged are counted in the next line.
+//
+// Every request of operators and support staff is also logged as "audit", except for successful
 // reads of the cluster's state by the console, which repeats them every few seconds. The values of parameters and headers are
 // never logged, because both may contain secrets.
 func (s *Server) writeAccessLog(c *request.Call) {
 	if (c.IsOperator() || c.IsSupport()) && !polls(c) {
 		s.log.LogAttrs(context.Background(), slog.LevelInfo, "audit", s.logAttributes(c)...)
 	}
-	if s.cfg.AccessLog != AccessLogAll && (c.Status < 500 || c.Route.Probe) {
-		return
+	if s.cfg.AccessLog != AccessLogAll {
+		if c.Status < 500 || c.Route.Probe || c.NoRoom {
+			return
+		}
+		if !s.failuresLogged.Allow() {
+			s.failuresSuppressed.Add(1)
+			return
+		}
 	}
-	level := slog.LevelInfo
+	level, attributes := slog.LevelInfo, s.logAttributes(c)
 	if c.Status >= 500 {
 		level = slog.LevelError
 	}
-	s.log.LogAttrs(context.Background(), level, "request", s.logAttributes(c)...)
+	if n := s.failuresSuppressed.Swap(0); n > 0 {
+		attributes = append(attributes, slog.Int64("suppressed", n))
+	}
+	s.log.LogAttrs(context.Background(), level, "request", attributes...)
 }
 
 // polls reports whether this is a successful read of the cluster's state by the console.

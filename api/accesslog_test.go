@@ -1,11 +1,16 @@
 package api_test
 
 import (
+	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 	"unicode"
 
+	"github.com/holdfastdb/holdfast/api"
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
+	"github.com/holdfastdb/holdfast/session"
 )
 
 // TestAccessLog_EscapesInputAndOmitsSecrets sends heads that no HTTP library would send. At its end, the node of the test
@@ -57,5 +62,61 @@ func TestAccessLog_HidesKeyFromRender(t *testing.T) {
 	n.Secret(rest)
 	for _, start := range []string{"hfk_a+b/", "hfk_a%2Bb/", "hfk_a+b%2F"} {
 		n.Do("GET", "/api/"+start+rest+"/x", "").Want(404)
+	}
+}
+
+// wantLogged checks how often the node's log contains a text.
+func wantLogged(t *testing.T, n *Node, text string, want int) {
+	t.Helper()
+	synctest.Wait() // a line is written after its response
+	if got := strings.Count(n.Log.String(), text); got != want {
+		t.Errorf("the log contains %s %d times, want %d", text, got, want)
+	}
+}
+
+func TestAccessLog_CountsFailuresBeyondItsLimit(t *testing.T) {
+	for mode, want := range map[string]struct{ lines, counts int }{api.AccessLogErrors: {102, 1}, api.AccessLogAll: {152, 0}} {
+		synctest.Test(t, func(t *testing.T) {
+			n := NewNodeInMemory(t, func(c *api.Config) { c.AccessLog = mode })
+			n.Sessions.FailWith(session.ErrStaleNode)
+			for i := range 152 {
+				if i == 150 {
+					time.Sleep(time.Second)
+				}
+				n.Do("GET", "/api/events/", "", "Authorization: Bearer "+n.Operator).Want(503)
+			}
+			wantLogged(t, n, `"msg":"request"`, want.lines)
+			wantLogged(t, n, `"suppressed"`, want.counts)
+			wantLogged(t, n, `"suppressed":50}`, want.counts)
+			wantLogged(t, n, `"msg":"audit"`, 152)
+		})
+	}
+}
+
+func TestAccessLog_WarnsOnceAMinuteAtTheStreamLimit(t *testing.T) {
+	full := errors.Join(session.ErrOverloaded, session.ErrStreamLimit)
+	for name, test := range map[string]struct {
+		mode            string
+		err             error
+		lines, warnings int
+		counted         string
+	}{
+		"by default":       {api.AccessLogErrors, full, 0, 2, "4"},
+		"with all":         {api.AccessLogAll, full, 4, 2, "4"},
+		"another overload": {api.AccessLogErrors, session.ErrOverloaded, 4, 0, "0"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := NewNodeInMemory(t, func(c *api.Config) { c.AccessLog = test.mode })
+				n.Sessions.FailWith(test.err)
+				for range 4 {
+					n.Do("GET", "/api/events/", "", "Authorization: Bearer "+n.Service, "Accept: text/event-stream").Want(503).Has("overloaded")
+					time.Sleep(25 * time.Second)
+				}
+				wantLogged(t, n, `"status":503`, test.lines)
+				wantLogged(t, n, "has reached --max-streams", test.warnings)
+				n.Do("GET", "/metrics", "").Has("holdfast_http_event_streams_rejected_total " + test.counted + "\n")
+			})
+		})
 	}
 }

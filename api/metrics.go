@@ -20,6 +20,7 @@ import (
 type metrics struct {
 	inFlight atomic.Int64
 	streams  atomic.Int64
+	noRoom   prometheus.Counter
 	requests *prometheus.CounterVec
 	routes   map[*request.Route]*routeMetrics
 	problems map[session.Code]prometheus.Counter
@@ -40,6 +41,9 @@ func newMetrics(registerer prometheus.Registerer, table []*request.Route, connec
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "holdfast_http_requests_total", Help: "Completed requests; code is the HTTP status.",
 		}, []string{"route", "method", "code"}),
+		noRoom: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "holdfast_http_event_streams_rejected_total", Help: "Event streams rejected with 503 at --max-streams.",
+		}),
 		routes:   make(map[*request.Route]*routeMetrics),
 		problems: make(map[session.Code]prometheus.Counter),
 	}
@@ -69,7 +73,7 @@ func newMetrics(registerer prometheus.Registerer, table []*request.Route, connec
 		}
 	}
 	var faults []error
-	for _, collector := range []prometheus.Collector{m.requests, problems, durations, inFlight, open, streams} {
+	for _, collector := range []prometheus.Collector{m.requests, m.noRoom, problems, durations, inFlight, open, streams} {
 		faults = append(faults, registerer.Register(collector))
 	}
 	return m, errors.Join(faults...)
@@ -95,11 +99,14 @@ func (m *metrics) observe(c *request.Call) {
 	if c.Route.Method == "GET" && c.Request.Method == "HEAD" {
 		which = 1
 	}
+	if c.NoRoom && c.Status == http.StatusServiceUnavailable { // not 499, because an alert subtracts these from the errors
+		m.noRoom.Inc()
+	}
 	if !c.Streamed { // the duration of a stream is not a response time
 		of, took := m.routes[c.Route], time.Since(c.Started)
 		of.durations[which].Observe(took.Seconds())
 		if of.inFigures {
-			m.figures.Observe(c.Route.Writes, took, c.Status >= http.StatusInternalServerError)
+			m.figures.Observe(c.Route.Writes, took, c.Status >= http.StatusInternalServerError && !c.NoRoom)
 		}
 	}
 	m.count(c.Route, which, c.Status)

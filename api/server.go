@@ -10,7 +10,10 @@ import (
 	"net/textproto"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"golang.org/x/time/rate"
 
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/api/forward"
@@ -45,6 +48,9 @@ type Server struct {
 	calls    *request.Node
 	http     http.Server
 
+	failuresLogged     *rate.Limiter
+	failuresSuppressed atomic.Int64 // since the last line of the access log
+
 	mu        sync.Mutex
 	listeners []*httpconn.Listener
 }
@@ -60,6 +66,7 @@ func New(cfg Config, services Services, cluster Cluster) (*Server, error) {
 	cfg.setDefaults()
 	cfg.normalise()
 	s := &Server{cfg: cfg, services: services, sessions: services.Sessions, cluster: cluster, log: cfg.Logger}
+	s.failuresLogged = rate.NewLimiter(maxFailuresLogged, maxFailuresLogged)
 	s.calls = request.NewNode(cfg.CallConfig, request.Services{
 		Sessions: services.Sessions, Events: services.Events, Applied: cluster.Applied, OthersHaveRoom: s.othersHaveRoom, CutOff: s.cutOff,
 	})

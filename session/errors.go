@@ -90,6 +90,9 @@ var (
 // ErrLogoutSaved is the response to a provider's logout that only the receiving node knows so far.
 var ErrLogoutSaved = ErrOutcomeUnknown.With("this node has saved the logout, but can't reach a majority, so other nodes may still accept the sessions: send it again, preferably to another node")
 
+// ErrStreamLimit accompanies the ErrOverloaded of a node that has reached its limit of event streams.
+var ErrStreamLimit = errors.New("no room for another event stream")
+
 // Error returns the code and the detail.
 func (e *Error) Error() string { return string(e.Code) + ": " + e.Detail }
 

@@ -264,12 +264,22 @@ groups:
           summary: "the {{ $labels.limit }} rate limit of {{ $labels.job }} rejects more than 5 requests per second"
           description: "A client is guessing tokens, or a proxy is missing from --trusted-proxies, so all clients appear to share its address."
           runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastratelimiting
+      - alert: HoldfastStreamsRejected
+        expr: sum by (job) (rate(holdfast_http_event_streams_rejected_total[5m])) > 0.1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "nodes of {{ $labels.job }} keep rejecting event streams at --max-streams"
+          description: "If no node has room, tabs poll, and show a logout up to 90 seconds late."
+          runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfaststreamsrejected
       - alert: HoldfastErrors
-        # Anyone can provoke the 503 of key_downloads. Releases up to 0.13.0 lack that series, hence the "or".
+        # Anyone can provoke the 503 of key_downloads, and a node may be full of streams. Older releases lack these series, hence the "or".
         expr: |
           (
             sum by (job) (rate(holdfast_http_requests_total{code=~"5..", route!~"/livez/|/readyz/|/leaderz/"}[5m]))
             - (sum by (job) (rate(holdfast_http_rate_limited_total{limit="key_downloads"}[5m])) or 0 * sum by (job) (holdfast_http_requests_total))
+            - (sum by (job) (rate(holdfast_http_event_streams_rejected_total[5m])) or 0 * sum by (job) (holdfast_http_requests_total))
             > 0.01
           ) / sum by (job) (rate(holdfast_http_requests_total{route!~"/livez/|/readyz/|/leaderz/"}[5m])) > 0.01
         for: 5m

@@ -785,6 +785,34 @@ tests:
       - eval_time: 15m
         alertname: HoldfastRateLimiting
         exp_alerts: []
+  - name: HoldfastStreamsRejected fires
+    interval: 1m
+    input_series:
+      - series: 'holdfast_http_event_streams_rejected_total{job="holdfast", instance="n1"}'
+        values: '0+12x30'
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: HoldfastStreamsRejected
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast}
+            exp_annotations:
+              summary: "nodes of holdfast keep rejecting event streams at --max-streams"
+              description: "If no node has room, tabs poll, and show a logout up to 90 seconds late."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfaststreamsrejected
+  - name: HoldfastStreamsRejected stays silent
+    interval: 1m
+    input_series:
+      - series: 'holdfast_http_event_streams_rejected_total{job="holdfast", instance="n1"}'
+        values: '0x10 5000x20' # a failover
+      - series: 'holdfast_http_event_streams_rejected_total{job="holdfast-roomy", instance="n1"}'
+        values: '0+3x30'
+    alert_rule_test:
+      - eval_time: 14m
+        alertname: HoldfastStreamsRejected
+        exp_alerts: []
+      - eval_time: 28m
+        alertname: HoldfastStreamsRejected
+        exp_alerts: []
   - name: HoldfastErrors fires
     interval: 1m
     input_series:
@@ -812,6 +840,10 @@ tests:
         values: '0+60x20'
       - series: 'holdfast_http_rate_limited_total{job="holdfast", instance="n1", limit="key_downloads"}'
         values: '0+60x20'
+      - series: 'holdfast_http_requests_total{job="holdfast", instance="n1", code="503", route="/api/sessions/current/events/"}'
+        values: '0+90x20'
+      - series: 'holdfast_http_event_streams_rejected_total{job="holdfast", instance="n1"}'
+        values: '0+90x20'
       - series: 'holdfast_http_requests_total{job="holdfast-quiet", instance="n1", code="503", route="/api/sessions/current/"}'
         values: '0+0.4x20'
     alert_rule_test:

@@ -13,6 +13,7 @@ services:
       - {key: HOLDFAST_BOOTSTRAP_EXPECT, value: "3"}
       - {key: PORT, value: "8080"}
       - {key: GOMEMLIMIT, value: 460MiB} # 90% of the plan's memory
+      - {key: HOLDFAST_MAX_STREAMS, value: "2000"} # for half a core
       - {key: CLUSTER_SECRET, generateValue: true}
       - {key: APP_SECRET, generateValue: true}
   - type: pserv
@@ -28,6 +29,7 @@ services:
       - {key: HOLDFAST_BOOTSTRAP_EXPECT, value: "3"}
       - {key: PORT, value: "8080"}
       - {key: GOMEMLIMIT, value: 460MiB}
+      - {key: HOLDFAST_MAX_STREAMS, value: "2000"}
       - {key: CLUSTER_SECRET, fromService: {type: pserv, name: holdfast-1, envVarKey: CLUSTER_SECRET}}
       - {key: APP_SECRET, fromService: {type: pserv, name: holdfast-1, envVarKey: APP_SECRET}}
       - {key: HOLDFAST_JOIN, fromService: {type: pserv, name: holdfast-1, envVarKey: RENDER_DISCOVERY_SERVICE}}
@@ -44,6 +46,7 @@ services:
       - {key: HOLDFAST_BOOTSTRAP_EXPECT, value: "3"}
       - {key: PORT, value: "8080"}
       - {key: GOMEMLIMIT, value: 460MiB}
+      - {key: HOLDFAST_MAX_STREAMS, value: "2000"}
       - {key: CLUSTER_SECRET, fromService: {type: pserv, name: holdfast-1, envVarKey: CLUSTER_SECRET}}
       - {key: APP_SECRET, fromService: {type: pserv, name: holdfast-1, envVarKey: APP_SECRET}}
       - {key: HOLDFAST_JOIN, fromService: {type: pserv, name: holdfast-1, envVarKey: RENDER_DISCOVERY_SERVICE}}

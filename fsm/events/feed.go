@@ -2,6 +2,7 @@ package events
 
 import (
 	"context"
+	"errors"
 	"math"
 	"runtime"
 	"sync"
@@ -92,7 +93,8 @@ func (d *feed) add(f *subscriber, table fsm.Reader) (session.EventID, error) {
 	case d.closed:
 		return session.EventID{}, session.ErrDraining
 	case len(d.subscribers) >= d.most:
-		return session.EventID{}, session.ErrOverloaded.With("this node has reached its limit of %d event streams: try another node", d.most)
+		full := session.ErrOverloaded.With("this node has reached its limit of %d event streams: try another node", d.most)
+		return session.EventID{}, errors.Join(full, session.ErrStreamLimit)
 	case len(d.ofSession[f.want.Session]) >= maxStreamsOfOne || d.streamsOfUser(&f.want) >= maxStreamsOfOne:
 		return session.EventID{}, session.ErrOverloaded.With("this session or user has reached the limit of %d event streams on this node: close one first", maxStreamsOfOne)
 	case len(d.subscribers) == 0:

@@ -137,6 +137,9 @@ func TestStream_LimitAndClose(t *testing.T) {
 	first, second := m.MustFollow(t, session.Follow{}), m.MustFollow(t, session.Follow{UserID: "alice"})
 	_, err := m.Follow(t.Context(), session.Follow{})
 	WantCode(t, err, session.CodeOverloaded)
+	if !errors.Is(err, session.ErrStreamLimit) {
+		t.Errorf("the error %q doesn't name the node's limit", err)
+	}
 	first.Close()
 	third := m.MustFollow(t, session.Follow{})
 	if _, err := first.Next(t.Context()); !errors.Is(err, context.Canceled) {

@@ -101,6 +101,7 @@ type Call struct {
 	usedValues uint8
 
 	Streamed bool // the response is an event stream or an archive
+	NoRoom   bool // the request is for an event stream, and the node has reached its limit of those
 	// Scripted is set if the request has a credential that browsers never send on their own. So no page shows or embeds the response.
 	Scripted bool
 	// Unfinished is set if a retry must run the handler again, although it has succeeded; see handleOnce.
