@@ -53,6 +53,28 @@ func TestBuild_ShowsProgressAndRequiredGo(t *testing.T) {
 	}
 }
 
+func TestBuild_IgnoresAnOuterRepository(t *testing.T) {
+	outer := t.TempDir()
+	dir := filepath.Join(outer, "holdfast")
+	must.Do(t, os.CopyFS(filepath.Join(dir, "scripts/make"), os.DirFS("make")))
+	for _, name := range []string{"Makefile", ".ci/schedule.mk"} {
+		write(t, filepath.Join(dir, name), string(must.Get(os.ReadFile(filepath.Join("..", name)))(t)))
+	}
+	write(t, filepath.Join(outer, "bin/git"), "#!/bin/sh\necho v4.2.0") // what Git finds in a parent directory
+	write(t, filepath.Join(dir, "scripts/build"), "#!/bin/sh\necho \"$1\"")
+	wantFlags := func(want string) {
+		t.Helper()
+		build := exec.CommandContext(t.Context(), "make", "-s", "--no-print-directory", "-C", dir, "build")
+		build.Env = []string{"PATH=" + filepath.Join(outer, "bin") + ":" + os.Getenv("PATH"), "GO=true"}
+		if got := strings.TrimSpace(string(must.Get(build.Output())(t))); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+	wantFlags("-X main.version=dev -X main.commit=")
+	write(t, filepath.Join(dir, ".git"), "")
+	wantFlags("-X main.version=v4.2.0 -X main.commit=v4.2.0")
+}
+
 func write(t *testing.T, path, text string) {
 	t.Helper()
 	must.Do(t, os.MkdirAll(filepath.Dir(path), 0o755))
