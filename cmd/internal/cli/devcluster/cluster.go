@@ -179,17 +179,29 @@ func (c *localCluster) checkPorts() error {
 	}
 	for _, port := range ports {
 		listener, err := net.Listen("tcp", loopback(port))
-		if errors.Is(err, syscall.EADDRINUSE) {
-			return fmt.Errorf("port %d is taken: if Holdfast already runs there, use it; otherwise: %s", port, startOn(c.flags.Port+1400))
+		if err := c.release(listener, err, fmt.Sprintf("port %d", port)); err != nil {
+			return err
 		}
-		if err == nil {
-			err = listener.Close()
-		}
-		if err != nil {
+	}
+	for i := range c.nodes {
+		port := c.port(devGossipPort, i)
+		socket, err := net.ListenPacket("udp", loopback(port))
+		if err := c.release(socket, err, fmt.Sprintf("UDP port %d", port)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// release closes a socket that checkPorts has opened, or explains why it couldn't be opened.
+func (c *localCluster) release(socket io.Closer, err error, port string) error {
+	switch {
+	case errors.Is(err, syscall.EADDRINUSE):
+		return fmt.Errorf("%s is taken: if Holdfast already runs there, use it; otherwise: %s", port, startOn(c.flags.Port+1400))
+	case err != nil:
+		return err
+	}
+	return socket.Close()
 }
 
 // startOn returns the command that starts a cluster on this port, with make if the user has used make.

@@ -205,6 +205,26 @@ func TestPorts_ConflictSuggestsAnotherPort(t *testing.T) {
 	}
 }
 
+func TestPorts_ChecksUDPToo(t *testing.T) {
+	// Another program may have one of the TCP ports, which are checked first. So try further ports.
+	var err error
+	for port := 21_000; port < 31_000; port += 100 {
+		c := &localCluster{flags: &Options{Port: port}, nodes: make([]*server, 1)}
+		gossip := c.port(devGossipPort, 0)
+		if taken, listenErr := net.ListenPacket("udp", loopback(gossip)); listenErr == nil {
+			err = c.checkPorts()
+			must.Do(t, taken.Close())
+			if err == nil {
+				t.Fatal("the taken port went unnoticed")
+			}
+			if strings.HasPrefix(err.Error(), fmt.Sprintf("UDP port %d is taken", gossip)) {
+				return
+			}
+		}
+	}
+	t.Fatal(err)
+}
+
 func TestRun_RejectsDirectoryInUse(t *testing.T) {
 	dir := t.TempDir()
 	first := must.Get(datadir.LockDir(dir))(t)
