@@ -155,6 +155,10 @@ test.each<[Record<string, string>, boolean]>([
   [{ host: "shop.example", "x-forwarded-host": "www.shop.example, shop.example" }, true],
   [{ host: "Shop.example:8443" }, false],
   [{ host: "127.0.0.1:3000", "x-forwarded-host": "shop.example" }, false],
+  [{ host: "127.0.0.1:3000" }, false], // a proxy hides the host
+  [{ host: "[::1]:3000" }, false],
+  [{ host: "frontend" }, false],
+  [{ host: "frontend.shop.svc.cluster.local" }, false],
 ])("a login with the headers %j first moves to the host of appUrl, once: %s", async (headers, moves) => {
   const { browser, open } = setUp();
   const first = target(await open("", { headers }));

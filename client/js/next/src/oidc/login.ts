@@ -49,13 +49,19 @@ function addressOnAppHost({ method, headers, url }: Request, { home }: Settings)
   const [app, asked] = [new URL(home), new URL(url)];
   // Cookies ignore the port. A request in an app's own test names no host.
   const host = (headers.get("x-forwarded-host") || headers.get("host"))?.split(",")[0]!.trim();
-  if (!host || host.toLowerCase().replace(/:\d+$/, "") === app.hostname) return undefined;
+  const hostname = host?.toLowerCase().replace(/:\d+$/, "");
+  if (!hostname || hostname === app.hostname) return undefined;
+  // Such a name comes from a proxy. A move would change nothing, and loop if the app's route drops `moved`.
+  if (isInternal(hostname) && !isInternal(app.hostname)) return undefined;
   // A proxy may hide the browser's host, so move only once. If it also strips a prefix, the browser's path is unknown.
   const path = addBasePath(asked.pathname);
   if (method !== "GET" || asked.searchParams.has("moved") || !path.startsWith(app.pathname)) return undefined;
   asked.searchParams.set("moved", "1");
   return app.origin + path + asked.search;
 }
+
+/** Reports whether a host is an IP address, a name without a domain, or a name in a private network. */
+const isInternal = (hostname: string): boolean => /^[\d.]+$|^[^.]+$|\.(internal|local)$/.test(hostname);
 
 const isBrowsersPrefetch = ({ headers }: Request): boolean =>
   /prefetch/.test(headers.get("sec-purpose") ?? headers.get("purpose") ?? "");
