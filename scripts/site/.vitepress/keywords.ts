@@ -87,7 +87,7 @@ export const keywords: Record<string, string> = {
   "testing#test-your-application": "mock fake stub, unit integration e2e, Jest Vitest Playwright Cypress",
   "tour#the-tour": "getting started, quickstart tutorial demo",
   "recovery#heal-a-node": "corrupt database, repair",
-  "trouble#one-user-cant-log-in": "randomly unexpectedly logged out",
+  "trouble#a-user-was-logged-out-or-cant-log-in": "randomly unexpectedly logged out",
   "trouble#the-disk-is-full": "out of space, database file grows, shrink compact defragment",
   "recovery#the-majority-is-lost": "recover lost quorum, force new cluster",
   "trouble#writes-fail-or-no-leader-is-elected": "503 errors, service unavailable",
