@@ -2,6 +2,7 @@ package api_test
 
 import (
 	"errors"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -9,6 +10,7 @@ import (
 	"unicode"
 
 	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/figures"
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -99,15 +101,16 @@ func TestAccessLog_WarnsOnceAMinuteAtTheStreamLimit(t *testing.T) {
 		mode            string
 		err             error
 		lines, warnings int
-		counted         string
+		counted         int
 	}{
-		"by default":       {api.AccessLogErrors, full, 0, 2, "4"},
-		"with all":         {api.AccessLogAll, full, 4, 2, "4"},
-		"another overload": {api.AccessLogErrors, session.ErrOverloaded, 4, 0, "0"},
+		"by default":       {api.AccessLogErrors, full, 0, 2, 4},
+		"with all":         {api.AccessLogAll, full, 4, 2, 4},
+		"another overload": {api.AccessLogErrors, session.ErrOverloaded, 4, 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n := NewNodeInMemory(t, func(c *api.Config) { c.AccessLog = test.mode })
+				charts := new(figures.Requests)
+				n := NewNodeInMemory(t, func(c *api.Config) { c.AccessLog, c.Requests = test.mode, charts })
 				n.Sessions.FailWith(test.err)
 				for range 4 {
 					n.Do("GET", "/api/events/", "", "Authorization: Bearer "+n.Service, "Accept: text/event-stream").Want(503).Has("overloaded")
@@ -115,7 +118,10 @@ func TestAccessLog_WarnsOnceAMinuteAtTheStreamLimit(t *testing.T) {
 				}
 				wantLogged(t, n, `"status":503`, test.lines)
 				wantLogged(t, n, "has reached --max-streams", test.warnings)
-				n.Do("GET", "/metrics", "").Has("holdfast_http_event_streams_rejected_total " + test.counted + "\n")
+				n.Do("GET", "/metrics", "").Has("holdfast_http_event_streams_rejected_total " + strconv.Itoa(test.counted) + "\n")
+				if got := int(charts.Counters().Errors); got != 4-test.counted {
+					t.Errorf("the console counts %d errors, want %d", got, 4-test.counted)
+				}
 			})
 		})
 	}

@@ -281,7 +281,10 @@ groups:
             - (sum by (job) (rate(holdfast_http_rate_limited_total{limit="key_downloads"}[5m])) or 0 * sum by (job) (holdfast_http_requests_total))
             - (sum by (job) (rate(holdfast_http_event_streams_rejected_total[5m])) or 0 * sum by (job) (holdfast_http_requests_total))
             > 0.01
-          ) / sum by (job) (rate(holdfast_http_requests_total{route!~"/livez/|/readyz/|/leaderz/"}[5m])) > 0.01
+          ) / (
+            sum by (job) (rate(holdfast_http_requests_total{route!~"/livez/|/readyz/|/leaderz/"}[5m]))
+            - (sum by (job) (rate(holdfast_http_event_streams_rejected_total[5m])) or 0 * sum by (job) (holdfast_http_requests_total))
+          ) > 0.01
         for: 5m
         labels:
           severity: critical

@@ -829,6 +829,26 @@ tests:
               summary: "over 1% of responses from holdfast are errors"
               description: "This counts 5xx responses, except for health checks. holdfast_http_problems_total breaks them down by error code."
               runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfasterrors
+  - name: HoldfastErrors fires next to rejected streams
+    interval: 1m
+    input_series:
+      - series: 'holdfast_http_requests_total{job="holdfast", instance="n1", code="200", route="/api/sessions/current/"}'
+        values: '0+600x20'
+      - series: 'holdfast_http_requests_total{job="holdfast", instance="n1", code="503", route="/api/sessions/current/"}'
+        values: '0+60x20'
+      - series: 'holdfast_http_requests_total{job="holdfast", instance="n1", code="503", route="/api/sessions/current/events/"}'
+        values: '0+60000x20'
+      - series: 'holdfast_http_event_streams_rejected_total{job="holdfast", instance="n1"}'
+        values: '0+60000x20'
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: HoldfastErrors
+        exp_alerts:
+          - exp_labels: {severity: critical, job: holdfast}
+            exp_annotations:
+              summary: "over 1% of responses from holdfast are errors"
+              description: "This counts 5xx responses, except for health checks. holdfast_http_problems_total breaks them down by error code."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfasterrors
   - name: HoldfastErrors stays silent
     interval: 1m
     input_series:

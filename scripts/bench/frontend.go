@@ -65,14 +65,12 @@ func (f *frontend) read(ctx context.Context, v *visit) error {
 		header = strongRead
 	}
 	_, err := f.call(ctx, v, http.MethodGet, "current", header, nil)
-	f.noteMissing(v, err)
-	return nil
+	return f.noteMissing(ctx, v, err)
 }
 
 func (f *frontend) update(ctx context.Context, v *visit, step uint64) error {
 	_, err := f.call(ctx, v, http.MethodPatch, "current", "", updateBody(step))
-	f.noteMissing(v, err)
-	return nil
+	return f.noteMissing(ctx, v, err)
 }
 
 func (f *frontend) logout(ctx context.Context, v *visit) error {
@@ -84,16 +82,21 @@ func (f *frontend) logout(ctx context.Context, v *visit) error {
 	return nil
 }
 
-// noteMissing ends a visit whose session is gone, and keeps the session's ID for checkMissing.
-func (f *frontend) noteMissing(v *visit, err error) {
+// noteMissing ends a visit whose session is gone, and keeps the session's ID for checkMissing. It asks the leader at once,
+// because a session that was rejected by mistake would expire later, too.
+func (f *frontend) noteMissing(ctx context.Context, v *visit, err error) error {
 	if !errors.Is(err, errNotFound) {
-		return
+		return nil
+	}
+	if _, err := f.retry(ctx, v, f.request(v, http.MethodGet, "current", strongRead, nil)); err == nil {
+		return errors.New("a live session was rejected")
 	}
 	id, _, _ := strings.Cut(strings.TrimPrefix(v.token, "hfs_"), ".")
 	v.token = ""
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.missing = append(f.missing, id)
+	return nil
 }
 
 // checkMissing returns how many sessions have expired in the middle of their visits, as they do in an outage of a minute or two.

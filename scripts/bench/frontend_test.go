@@ -33,6 +33,17 @@ func TestFrontend_NoticesLostLogouts(t *testing.T) {
 	}
 }
 
+func TestFrontend_NoticesARejectedLiveSession(t *testing.T) {
+	f := frontendOf(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPatch {
+			w.WriteHeader(http.StatusUnauthorized)
+		}
+	})
+	if err := f.update(t.Context(), &visit{token: "token", due: time.Now()}, 1); err == nil {
+		t.Error("the rejection went unnoticed")
+	}
+}
+
 func TestFrontend_TellsExpiredSessionsFromLostOnes(t *testing.T) {
 	b := &bench{config: config{bin: "../../bin/holdfast"}, work: t.TempDir()}
 	t.Cleanup(b.children.KillAll)

@@ -121,7 +121,7 @@ func disruptions() string {
 		heading, columns = heading+" | "+grouped(l.Users)+": "+title, append(columns, column{of, summary})
 	}
 	for _, l := range record[results.Bench]("capacity").Loads {
-		if !l.Held() {
+		if len(l.Kills) == 1 {
 			add(l, "one kill", median, l.Kills...)
 			continue
 		}
