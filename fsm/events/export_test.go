@@ -1,10 +1,6 @@
 package events
 
-import (
-	"context"
-
-	"github.com/holdfastdb/holdfast/session"
-)
+import "github.com/holdfastdb/holdfast/session"
 
 const (
 	FeedCheckInterval = feedCheckInterval
@@ -13,7 +9,5 @@ const (
 	MaxStreamsOfOne   = maxStreamsOfOne
 	RejectionPause    = rejectionPause
 )
-
-func (s *Events) CheckFeed(ctx context.Context) { s.checkFeed(ctx) }
 
 func Queued(of session.Stream) (session.Event, bool, error) { return of.(*subscriber).queued() }

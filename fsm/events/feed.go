@@ -26,6 +26,10 @@ const (
 	// feedCheckInterval is how often a node with subscribers checks that it is still up
 	// to date.
 	feedCheckInterval = time.Second
+	// feedPatience is how many checks in a row may fail before all streams end. While the cluster only lacks a leader, no
+	// events are missed, and thousands of returning streams would starve the next one. With the default staleness and a
+	// library's pause of 8 seconds, a cut-off node's browsers move on within 20 seconds, well inside a rotation's grace.
+	feedPatience = 5
 )
 
 // feed delivers events to all subscribers. It reads the events from the table of this
@@ -34,6 +38,8 @@ const (
 type feed struct {
 	most  int           // limit of subscribers
 	begun chan struct{} // receives a value when there is a subscriber after there was none
+
+	failedChecks int // in a row; only for checkFeed
 
 	mu          sync.Mutex // guards the fields below and the queue of every subscriber
 	subscribers map[*subscriber]struct{}
@@ -226,15 +232,18 @@ func (s *Events) awaitsRemoval(id session.ID) bool {
 	return err == nil && !there
 }
 
-// checkFeed ends all streams if this node can no longer tell that it is up to date.
+// checkFeed ends all streams if this node has long been unable to tell that it is up to date.
 // Otherwise the clients would not notice that they miss events.
 func (s *Events) checkFeed(ctx context.Context) {
 	if s.feed.count() == 0 {
+		s.feed.failedChecks = 0
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, feedCheckInterval)
 	defer cancel()
-	if _, err := s.core.Read(ctx, session.Consistency{}); err != nil {
+	if _, err := s.core.Read(ctx, session.Consistency{}); err == nil {
+		s.feed.failedChecks = 0
+	} else if s.feed.failedChecks++; s.feed.failedChecks > feedPatience {
 		s.feed.dropAll(session.ErrStaleNode)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -99,20 +100,29 @@ func TestStream_DropsOnlySlowReader(t *testing.T) {
 	}
 }
 
-func TestStream_EndsOnStaleNode(t *testing.T) {
-	l := NewLog(t, 2)
-	m := l.Members[1]
-	stream := m.MustFollow(t, session.Follow{})
-	m.CheckFeed(t.Context())
-	l.Members[0].Login("alice", "")
-	next(t, stream, 1)
-	l.Set(func() { m.Stale, l.Leaderless = true, true })
-	m.CheckFeed(t.Context())
-	_, err := stream.Next(t.Context())
-	WantCode(t, err, session.CodeStaleNode)
-	_, err = m.Follow(t.Context(), session.Follow{})
-	WantCode(t, err, session.CodeStaleNode)
-	l.Set(func() { m.Stale, l.Leaderless = false, false })
+func TestStream_OutlastsBriefOutagesOnly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := NewLog(t, 2)
+		m := l.Members[1]
+		stream := m.MustFollow(t, session.Follow{})
+		outage := func(d time.Duration) {
+			l.Set(func() { m.Stale, l.Leaderless = true, true })
+			time.Sleep(d)
+			_, err := m.Follow(t.Context(), session.Follow{})
+			WantCode(t, err, session.CodeStaleNode)
+			l.Set(func() { m.Stale, l.Leaderless = false, false })
+		}
+		time.Sleep(events.FeedCheckInterval / 2)
+		for range 2 { // the second outage doesn't inherit the first one's failed checks
+			outage(5 * time.Second)
+			time.Sleep(time.Second)
+			l.Members[0].Login("alice", "")
+			next(t, stream, 1)
+		}
+		outage(6 * time.Second)
+		_, _, err := events.Queued(stream)
+		WantCode(t, err, session.CodeStaleNode)
+	})
 }
 
 func TestStream_SurvivesSnapshot(t *testing.T) {
