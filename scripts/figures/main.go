@@ -19,8 +19,8 @@ var blocks = map[string]map[string]func() string{
 	"README.md": {"headline": headline},
 	"docs/performance.md": {
 		"dashboard":     from(dashboard, "pages"),
-		"loads":         from(loads, "capacity-held", "capacity"),
-		"disruptions":   from(disruptions, "capacity"),
+		"loads":         from(loads, plannedRecord, doubledRecord),
+		"disruptions":   from(disruptions, plannedRecord, doubledRecord),
 		"pages":         from(pages, "pages"),
 		"failover":      from(failover, "elections"),
 		"peer-failover": from(peerFailover, "failover"),

@@ -67,11 +67,6 @@ func extraCPU(selects func(results.Page) bool) string {
 	return span(each) + " ms"
 }
 
-// toRedis gives the app's CPU time in one row of the table "pages".
-func toRedis(row, page string) string {
-	return span(pageRatios(ourPage(row, page), "redis", appCPU)) + " × Redis"
-}
-
 func dashboard() string {
 	rows := []string{"Connections | Calls per page | CPU time of Next.js | Django | All nodes"}
 	for _, p := range record[results.Bench]("pages").Pages {

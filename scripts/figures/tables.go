@@ -75,32 +75,21 @@ func pausesOf(fault string) (seconds []float64) {
 func headline() string {
 	rate := func(row string) string { return rounded(median(runs("bench", row, "Holdfast", perSecond))) }
 	expressRate := pageRatios(ourPage("page-express", "write"), "redis", pageRate)
-	toNATS := func(row string, quantity func(results.Cell) float64) string {
-		return ratioRange(runs("bench", row, "Holdfast", quantity), runs("bench", row, "nats", quantity))
-	}
-	held := heldLoad()
-	loadedPauses := each(latestLoad(held.Users).Kills, pauseOf)
-	trials := "one trial"
-	if len(loadedPauses) > 1 {
-		trials = "median"
-	}
+	loginRate := ratios(runs("bench", "create-256", "nats", perSecond), runs("bench", "create-256", "Holdfast", perSecond))
+	planned := loadOf(plannedRecord)
 	return table([]string{
 		"Figure | Result",
-		"[Active users to plan for](docs/sizing.md#how-many-users-a-cluster-carries), on three nodes that share two cores | " + grouped(held.Users/2) +
-			". A benchmark that replayed the calls of Next.js with Django reached " + grouped(held.Users) + ", each with an event stream. " +
-			"Prefetched links and [a load balancer's cap on streams](docs/sizing.md#event-streams) lower that. " +
-			"In [a second record](docs/performance.md#active-users), every load missed the latency target.",
-		fmt.Sprintf("[Write pause](docs/performance.md#failover) if the leader is killed | %s without event streams (median), and %s "+
-			"[with those %s users](docs/performance.md#active-users) (%s). If the leader goes silent, %s without streams (median).",
-			pause(median(pausesOf("kill-leader"))), pause(median(loadedPauses)), grouped(held.Users), trials, pause(median(pausesOf("cut-leader")))),
-		"[Your app's CPU time](docs/performance.md#what-a-page-costs) for a page that only writes its session | From " + toRedis("page-django", "write") +
-			" in Django to " + toRedis("page-express", "write") + " in Express, which serves " + span(expressRate) + " × Redis's pages per second",
-		"[Three nodes that share two cores](docs/performance.md#throughput) | " +
-			rate("get-64") + " local reads or " + rate("create-64") + " logins per second",
-		"[Logins next to three NATS nodes](docs/performance.md#throughput) | " + toNATS("create-256", perSecond) +
-			" × the throughput with 256 clients. At 500 per second, " + toNATS("create-at-500", p99) + " × the 99th percentile and " +
-			toNATS("create-at-500", cpu) + " × the CPU time.",
-	})
+		"[Users online](docs/sizing.md#how-many-users-a-cluster-carries) | Plan for " + grouped(planned.Users) +
+			" on two cores, as measured by replaying a Next.js and Django app's calls.",
+		fmt.Sprintf("[Pause when the leader fails](docs/performance.md#failover) | Writes wait about %s after a crash "+
+			"with those users, or %s if the leader's machine goes silent (measured without open browsers).",
+			pause(median(each(planned.Kills, pauseOf))), pause(median(pausesOf("cut-leader")))),
+		"[Your app's CPU time](docs/performance.md#what-a-page-costs) | A page takes " + extraCPU(isOurs) + " more than with Redis.",
+		"[Throughput](docs/performance.md#throughput) | Three nodes that share two cores serve " +
+			rate("get-64") + " reads or " + rate("create-64") + " logins per second.",
+	}) + fmt.Sprintf("\n\nAn Express page that only writes its session serves %s times as many pages per second as with Redis.\n"+
+		"With 256 clients, three nodes of NATS JetStream's key-value store accept %s times as many logins as Holdfast.",
+		span(expressRate), span(loginRate))
 }
 
 func lifeCPU(l results.Life) float64 { return l.CPU / 1e3 }

@@ -107,13 +107,6 @@ type Load struct {
 	Restart Disruption   `json:"restart,omitzero"` // of all nodes in turn
 }
 
-// Held reports whether the cluster carried the load before its leader was killed.
-func (l Load) Held() bool {
-	// Users arrive at random, so there may be fewer streams than users.
-	hasStreams := l.StreamsBroken+l.StreamsRejected == 0 && 10*l.Streams >= 9*int64(l.Users)
-	return hasStreams && l.Failed == 0 && l.P99 <= 50_000 && l.OldestDue < 10 && l.HeapGrowth <= 1.25
-}
-
 // Disruption is what the users of a Load observed while nodes were killed or restarted.
 type Disruption struct {
 	Elections       uint64  `json:"elections"`           // by how much the term rose

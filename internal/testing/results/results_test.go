@@ -9,22 +9,3 @@ func TestMedian_AveragesTheMiddlePair(t *testing.T) {
 		}
 	}
 }
-
-func TestLoad_IsHeldOnlyWithinEveryLimit(t *testing.T) {
-	if limit := (Load{Users: 5000, Streams: 4500, P99: 50_000, OldestDue: 9.9, HeapGrowth: 1.25}); !limit.Held() {
-		t.Errorf("%+v is not held", limit)
-	}
-	for _, beyond := range []Load{
-		{Failed: 1},
-		{P99: 50_001},
-		{OldestDue: 10},
-		{HeapGrowth: 1.26},
-		{StreamsBroken: 1},
-		{StreamsRejected: 1},
-		{Users: 5000, Streams: 4499},
-	} {
-		if beyond.Held() {
-			t.Errorf("%+v is held", beyond)
-		}
-	}
-}
