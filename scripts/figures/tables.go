@@ -74,22 +74,23 @@ func pausesOf(fault string) (seconds []float64) {
 // headline repeats figures of the other blocks.
 func headline() string {
 	rate := func(row string) string { return rounded(median(runs("bench", row, "Holdfast", perSecond))) }
-	expressRate := pageRatios(ourPage("page-express", "write"), "redis", pageRate)
-	loginRate := ratios(runs("bench", "create-256", "nats", perSecond), runs("bench", "create-256", "Holdfast", perSecond))
+	redisRate := pageRatios(ourPage("page-express", "write"), "redis", func(p results.Page) float64 { return 1 / pageRate(p) })
+	natsRate := ratios(runs("bench", "create-256", "nats", perSecond), runs("bench", "create-256", "Holdfast", perSecond))
 	planned := loadOf(plannedRecord)
 	return table([]string{
 		"Figure | Result",
 		"[Users online](docs/sizing.md#how-many-users-a-cluster-carries) | Plan for " + grouped(planned.Users) +
-			" on two cores, as measured by replaying a Next.js and Django app's calls.",
-		fmt.Sprintf("[Pause when the leader fails](docs/performance.md#failover) | Writes wait about %s after a crash "+
-			"with those users, or %s if the leader's machine goes silent (measured without open browsers).",
-			pause(median(each(planned.Kills, pauseOf))), pause(median(pausesOf("cut-leader")))),
-		"[Your app's CPU time](docs/performance.md#what-a-page-costs) | A page takes " + extraCPU(isOurs) + " more than with Redis.",
+			" people browsing at once, on three nodes that share two cores (simulated Next.js and Django traffic).",
+		fmt.Sprintf("[Pause when the leader fails](docs/performance.md#active-users) | Writes wait about %s if the leader crashes "+
+			"under that load, and [%s](docs/performance.md#failover) if its machine loses its network (measured without browsers).",
+			pause(slices.Max(each(planned.Kills, pauseOf))), pause(median(pausesOf("cut-leader")))),
+		"[Your app's CPU time](docs/performance.md#what-a-page-costs) | A page needs " + extraCPU(isOurs) + " more CPU time than with Redis.",
 		"[Throughput](docs/performance.md#throughput) | Three nodes that share two cores serve " +
-			rate("get-64") + " reads or " + rate("create-64") + " logins per second.",
-	}) + fmt.Sprintf("\n\nAn Express page that only writes its session serves %s times as many pages per second as with Redis.\n"+
-		"With 256 clients, three nodes of NATS JetStream's key-value store accept %s times as many logins as Holdfast.",
-		span(expressRate), span(loginRate))
+			rate("get-64") + " session reads or " + rate("create-64") + " logins per second.",
+	}) + fmt.Sprintf("\n\nAn Express route that only writes its session serves %.0f to %.0f times as many requests with Redis, "+
+		"running as one server that saves nothing to disk.\n"+
+		"NATS JetStream, another replicated store, accepts %s times as many logins at 256 concurrent requests.",
+		slices.Min(redisRate), slices.Max(redisRate), span(natsRate))
 }
 
 func lifeCPU(l results.Life) float64 { return l.CPU / 1e3 }
@@ -216,7 +217,7 @@ func largeStores() string {
 		rows = append(rows, l.title+" | "+ratioRange(runs("large", l.row, "large store", perSecond), runs("large", l.row, "Holdfast", perSecond)))
 	}
 	cost := ratios(runs("large", "patch-64", "large store", cpu), runs("large", "patch-64", "Holdfast", cpu))
-	return coarse(table(events)) + "\n\n" + table(rows) + fmt.Sprintf("\n\nAlthough the rates are similar, an update takes %.0f to %.0f%% more "+
+	return coarse(table(events)) + "\n\n" + table(rows) + fmt.Sprintf("\n\nAn update takes %.0f to %.0f%% more "+
 		"CPU time in the large store, because more updates touch a disk page of their own.", 100*slices.Min(cost)-100, 100*slices.Max(cost)-100)
 }
 
