@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"go/format"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -15,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/client/internal/must"
+	"github.com/holdfastdb/holdfast/client/internal/nodes"
 	"github.com/holdfastdb/holdfast/client/twin"
 )
 
@@ -125,9 +125,7 @@ func TestGuide_ExampleAppLogsIn(t *testing.T) {
 			program = block
 		}
 	}
-	port := must.Get(net.Listen("tcp", "127.0.0.1:0"))(t)
-	address := port.Addr().String()
-	port.Close()
+	address := nodes.FreeAddresses(t, 1)[0]
 	cluster := httptest.NewServer(twin.New(twin.Config{}))
 	defer cluster.Close()
 	app := exec.Command(build(t, strings.ReplaceAll(program, "127.0.0.1:8000", address)))

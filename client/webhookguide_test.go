@@ -8,7 +8,6 @@ import (
 	"encoding/base64"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -20,6 +19,7 @@ import (
 
 	holdfast "github.com/holdfastdb/holdfast/client"
 	"github.com/holdfastdb/holdfast/client/internal/must"
+	"github.com/holdfastdb/holdfast/client/internal/nodes"
 	"github.com/holdfastdb/holdfast/client/twin"
 )
 
@@ -29,9 +29,7 @@ func TestGuide_GatewayRejectsEndedSessions(t *testing.T) {
 	source := must.Get(os.ReadFile("examples/gateway/main.go"))(t)
 	cluster := httptest.NewServer(twin.New(twin.Config{}))
 	defer cluster.Close()
-	port := must.Get(net.Listen("tcp", "127.0.0.1:0"))(t)
-	address := port.Addr().String()
-	port.Close()
+	address := nodes.FreeAddresses(t, 1)[0]
 	secret := bytes.Repeat([]byte("s"), 32)
 	gateway := exec.Command(build(t, strings.ReplaceAll(string(source), "127.0.0.1:8000", address)))
 	gateway.Env = append(os.Environ(), "HOLDFAST_ADDR="+cluster.URL, "HOLDFAST_WEBHOOK_SECRET=whsec_"+base64.StdEncoding.EncodeToString(secret))

@@ -3,13 +3,13 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"net"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/holdfastdb/holdfast/cluster/pki"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
@@ -25,10 +25,8 @@ type realCluster struct {
 
 func startReal(t *testing.T) *realCluster {
 	t.Helper()
-	free := must.Get(net.Listen("tcp", "127.0.0.1:0"))(t)
-	free.Close()
 	c := &realCluster{
-		t: t, dir: t.TempDir(), seed: free.Addr().String(),
+		t: t, dir: t.TempDir(), seed: must.Get(harness.FreeAddrs(1))(t)[0],
 		disks: map[string]*disk{"n1": {}, "n2": {}, "n3": {}}, nodes: map[string]*Node{}, machines: map[string]*testMachine{},
 	}
 	writeKeys(t, filepath.Join(c.dir, "cluster.key"), pki.NewKey())

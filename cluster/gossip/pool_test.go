@@ -3,7 +3,6 @@ package gossip
 import (
 	"context"
 	"log/slog"
-	"net"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -13,6 +12,7 @@ import (
 	"github.com/hashicorp/memberlist"
 	"go.uber.org/goleak"
 
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
@@ -97,9 +97,7 @@ func TestJoin_OneSeedFindsAllNodes(t *testing.T) {
 }
 
 func TestJoin_FindsLateSeed(t *testing.T) {
-	reserved := must.Get(net.Listen("tcp", "127.0.0.1:0"))(t)
-	addr := reserved.Addr().String()
-	_ = reserved.Close()
+	addr := must.Get(harness.FreeAddrs(1))(t)[0]
 	a := open(t, config("n1", "no-such-host.invalid:1", addr))
 	late := config("n2")
 	late.BindAddr = addr

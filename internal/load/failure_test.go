@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
 func TestRun_CountsErrorsByCode(t *testing.T) {
@@ -63,10 +65,9 @@ func TestRun_ConnectionCloseIsNoError(t *testing.T) {
 }
 
 func TestRun_FailsOverFromDeadNode(t *testing.T) {
-	dead, alive := newFakeNode(t, nil), newFakeNode(t, nil)
-	dead.Close()
+	alive := newFakeNode(t, nil)
 	result := mustRun(t, Options{
-		Addrs: []string{dead.addr(), alive.addr()}, Profile: Get, Clients: 4, Count: 500, Tokens: testTokens(t, 3),
+		Addrs: []string{testkit.DeadAddr(t), alive.addr()}, Profile: Get, Clients: 4, Count: 500, Tokens: testTokens(t, 3),
 	})
 	if result.Errors != 2 || result.Operations != 498 || alive.count() != 498 || result.ErrorKinds[0].Code != "connect_failed" {
 		t.Errorf("result %+v", result)

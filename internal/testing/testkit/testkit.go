@@ -30,15 +30,18 @@ import (
 	"github.com/holdfastdb/holdfast/snapshot"
 )
 
-// DeadAddr returns an address on loopback where nobody listens.
+// DeadAddr returns an address on loopback that refuses connections until the test ends.
+//
+// It's the client's end of an open connection, so no other program can take the port. A socket that is only bound wouldn't
+// do, because macOS lets connections to it time out.
 func DeadAddr(t *testing.T) string {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer ln.Close()
-	return ln.Addr().String()
+	ln := must.Get(net.Listen("tcp", "127.0.0.1:0"))(t)
+	t.Cleanup(func() { ln.Close() })
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}}
+	conn := must.Get(dialer.Dial("tcp", ln.Addr().String()))(t)
+	t.Cleanup(func() { conn.Close() })
+	return conn.LocalAddr().String()
 }
 
 // ClusterOf returns the status of a cluster that has these members and can lose one of them.

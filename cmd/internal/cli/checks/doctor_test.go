@@ -163,7 +163,7 @@ func TestDoctor_FindsLocalProblems(t *testing.T) {
 		{"nobody to join", func(t *testing.T, c *localChecks) { c.cfg.Join = []string{testkit.DeadAddr(t), c.cfg.GossipAddr} }, health.Warn, "join", "no node responds at"},
 		{"a name that is none", func(_ *testing.T, c *localChecks) { c.cfg.Join = []string{"nowhere.invalid:7101"} }, health.Warn, "join", "nowhere.invalid"},
 		{"a Redis port in use", func(t *testing.T, c *localChecks) {
-			c.cfg.RedisAddr = testkit.DeadAddr(t)
+			c.cfg.RedisAddr = testkit.FreePorts(t, 1)[0]
 			listen(t, c.cfg.RedisAddr)
 		}, health.Bad, "ports", "redis-addr"},
 	} {

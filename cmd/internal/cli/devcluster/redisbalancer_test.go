@@ -17,7 +17,7 @@ import (
 // lineNode stands for the Redis port of a node. It responds to each line with its name.
 func lineNode(t *testing.T, name string) (addr string, kill func()) {
 	t.Helper()
-	ln := must.Get(net.Listen("tcp", "127.0.0.1:0"))(t)
+	ln := must.Get(net.Listen("tcp", testkit.FreePorts(t, 1)[0]))(t)
 	accepted := make(chan net.Conn, 16)
 	done := make(chan struct{})
 	go func() {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
 func TestConsole_StartPageChecksEveryNode(t *testing.T) {
@@ -29,11 +30,9 @@ func TestConsole_StartPageChecksEveryNode(t *testing.T) {
 		}
 	}))
 	t.Cleanup(node.Close)
-	dead := httptest.NewServer(nil)
-	dead.Close()
 	at := must.Get(url.Parse(node.URL))(t)
 	port := must.Get(strconv.Atoi(at.Port()))(t)
-	c := &localCluster{flags: &Options{Port: port}, files: files, nodes: []*server{{id: "n1", httpAddr: at.Host}, {id: "n2", httpAddr: dead.Listener.Addr().String()}}}
+	c := &localCluster{flags: &Options{Port: port}, files: files, nodes: []*server{{id: "n1", httpAddr: at.Host}, {id: "n2", httpAddr: testkit.DeadAddr(t)}}}
 	console := c.withExperiment(http.NotFoundHandler())
 	ask := func(method string) string {
 		w := httptest.NewRecorder()
