@@ -45,7 +45,7 @@ func (c *realCluster) config(id, gossipAddr string) Config {
 	return Config{
 		NodeID: id, DataDir: filepath.Join(c.dir, id), KeyFile: filepath.Join(c.dir, "cluster.key"),
 		ClusterAddr: "127.0.0.1:0", GossipAddr: gossipAddr, Join: []string{c.seed}, BootstrapExpect: 3,
-		HTTPAddr: "http://" + id, Version: "test",
+		HTTPAddr: "http://" + id, Version: "test", DiskTimeout: time.Minute,
 	}
 }
 

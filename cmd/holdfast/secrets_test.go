@@ -19,7 +19,7 @@ import (
 
 // A thief of a disk or a log, and everybody who may read the metrics, must not get a token or a key from them.
 func TestSecrets_AbsentFromFilesLogsAndResponses(t *testing.T) {
-	c := nodetest.NewCluster(t, 3, "--access-log", "all")
+	c := nodetest.NewCluster(t, 3, "--access-log", "all", nodetest.SteadyLeader)
 	secrets := make(map[string]string) // names by secret, as text and as the bytes that the text encodes
 	add := func(name, text string) {
 		decoded, err := hex.DecodeString(text)
@@ -48,6 +48,9 @@ func TestSecrets_AbsentFromFilesLogsAndResponses(t *testing.T) {
 	var last session.Token
 	for _, n := range c.Nodes {
 		created := n.Ask("POST", "/api/sessions/create/", "Bearer "+login, `{"data":{"cart":[1]}}`)
+		if created.Status != http.StatusCreated {
+			t.Fatal(created)
+		}
 		text := created.Member(t, "token").(string)
 		last = must.Get(session.ParseToken(text))(t)
 		add("token from "+n.Args[1], text[strings.IndexByte(text, '.')+1:])

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"go.etcd.io/bbolt"
+	"pgregory.net/rapid"
 
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
@@ -113,7 +114,7 @@ func TestCheck_DetectsFlippedStructureBits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	seed := rand.Uint64()
+	seed := rapid.Uint64().Example() // obeys RAPID_SEED
 	random := rand.New(rand.NewPCG(seed, 0))
 	pageSize := os.Getpagesize()
 	file := must.Get(os.OpenFile(path, os.O_RDWR, 0))(t)

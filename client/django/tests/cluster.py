@@ -36,7 +36,8 @@ class Cluster:
         self.key = self._create_key("service")
         self.operator_key = self._create_key("operator")
         ports = free_ports(3 * size)
-        common = ["--join", ",".join(ports[2::3]), "--bootstrap-expect", size, "--drain-wait", "0s", *flags]
+        common = ["--join", ",".join(ports[2::3]), "--bootstrap-expect", size, "--drain-wait", "0s"]
+        common += ["--disk-timeout", "1m", *flags]
         common += ["--cluster-key-file", self._dir / "cluster.key", "--keys-file", self._dir / "keys.json"]
         self.nodes = [self._node(f"n{i + 1}", ports[3 * i : 3 * i + 3], common) for i in range(size)]
         try:

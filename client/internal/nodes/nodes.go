@@ -117,6 +117,7 @@ func start(t testing.TB, size int, dataDir string, flags []string) *Cluster {
 			"--gossip-addr", own[2], "--redis-addr", own[3],
 			"--join", strings.Join(gossip, ","), "--bootstrap-expect", fmt.Sprint(size),
 			"--cluster-key-file", file("cluster.key"), "--keys-file", file("keys.json"), "--drain-wait", "0s",
+			"--disk-timeout", "1m",
 		}, flags...)}
 		c.Nodes = append(c.Nodes, node)
 		node.Start(t)

@@ -65,6 +65,8 @@ export class Cluster {
       file("keys.json"),
       "--drain-wait",
       "0s",
+      "--disk-timeout",
+      "1m",
       ...this.issuer.flags(file("login.jwks.json")),
     ];
     this.nodes = where.map(

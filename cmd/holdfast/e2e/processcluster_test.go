@@ -88,7 +88,7 @@ func newProcesses(t *testing.T, cfg harness.ClusterConfig) *processCluster {
 		needed.Time(t)
 	}
 	cfg.Bin = program
-	cfg.Dir, cfg.Args = t.TempDir(), append([]string{"--insecure-cookies", "--drain-wait", "0s"}, cfg.Args...)
+	cfg.Dir, cfg.Args = t.TempDir(), append([]string{"--insecure-cookies", "--drain-wait", "0s", "--disk-timeout", "1m"}, cfg.Args...)
 	c := &processCluster{t: t}
 	var err error
 	if c.Cluster, err = harness.NewCluster(t.Context(), &c.children, cfg); err != nil {

@@ -11,7 +11,7 @@ import (
 )
 
 func TestTimeline_ShowsClusterHistory(t *testing.T) {
-	c := nodetest.NewCluster(t, 3, "--console-addr", "127.0.0.1:0")
+	c := nodetest.NewCluster(t, 3, "--console-addr", "127.0.0.1:0", nodetest.SteadyLeader)
 	await := func(n *nodetest.Node, text string) {
 		t.Helper()
 		testkit.Eventually(t, "the timeline says: "+text, func() bool {

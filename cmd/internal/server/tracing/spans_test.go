@@ -95,7 +95,7 @@ func parentOf(id, flags string) string { return "00-" + id + "-" + callersSpan +
 func TestSpans_ReachCollectorWithoutSecrets(t *testing.T) {
 	receiver := newSpanReceiver(t)
 	// With the race detector on a busy machine, the nodes' handshakes and heartbeats outlast the default timeouts.
-	c := nodetest.NewCluster(t, 3, "--trace-endpoint", receiver.URL+"/", "--trace-ratio", "0", "--raft-multiplier", "5")
+	c := nodetest.NewCluster(t, 3, "--trace-endpoint", receiver.URL+"/", "--trace-ratio", "0", nodetest.SteadyLeader)
 	leader := c.Leader()
 	other := c.Nodes[0]
 	if other == leader {

@@ -30,6 +30,9 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
+// SteadyLeader is a flag for tests that need one leader throughout, even if the machine stalls. It delays the cluster's start.
+const SteadyLeader = "--raft-multiplier=5"
+
 // Cluster is a cluster of real nodes that run in this process on loopback.
 type Cluster struct {
 	T        *testing.T
@@ -96,7 +99,7 @@ func NewCluster(t *testing.T, size int, extra ...string) *Cluster {
 			"--node-id", id, "--data-dir", filepath.Join(files.Dir, id), "--http-addr", "127.0.0.1:0",
 			"--cluster-addr", ports[i], "--gossip-addr", ports[size+i], "--join", join, "--bootstrap-expect", fmt.Sprint(size),
 			"--cluster-key-file", files.ClusterKey(), "--keys-file", files.Keys(),
-			"--insecure-cookies", "--log-level", "debug", "--drain-wait", "0s",
+			"--insecure-cookies", "--log-level", "debug", "--drain-wait", "0s", "--disk-timeout", "1m",
 		}, extra...)}
 		c.Nodes = append(c.Nodes, n)
 		n.Start()
