@@ -151,16 +151,17 @@ func TestWarnings_NoneForCallThatIsMeantToWait(t *testing.T) {
 	})
 }
 
-// HTTP_PROXY is read once per process, so the test runs itself with this variable.
+// The proxy variables are read once per process, so the test runs itself with them.
 func TestTransport_UsesProxyOnlyForHTTPS(t *testing.T) {
-	if os.Getenv("HTTP_PROXY") != "http://proxy.example.com:3128" {
+	if os.Getenv("HTTPS_PROXY") != "http://proxy.example.com:3129" {
 		again := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
-		again.Env = append(os.Environ(), "HTTP_PROXY=http://proxy.example.com:3128", "HTTPS_PROXY=http://proxy.example.com:3129", "NO_PROXY=")
+		again.Env = append(os.Environ(), "HTTPS_PROXY=http://proxy.example.com:3129", "NO_PROXY=")
 		if out, err := again.CombinedOutput(); err != nil {
 			t.Errorf("%v\n%s", err, out)
 		}
 		return
 	}
+	t.Setenv("HTTP_PROXY", "http://proxy.example.com:3128") // package must drops an inherited one
 	for address, want := range map[string]string{"http://node.example.com": "<nil>", "https://node.example.com": "http://proxy.example.com:3129"} {
 		request := must.Get(http.NewRequest(http.MethodGet, address, nil))(t)
 		if got := fmt.Sprint(must.Get(holdfast.Proxy(request))(t)); got != want {

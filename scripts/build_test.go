@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/internal/testing/needed"
 	_ "github.com/holdfastdb/holdfast/internal/testing/uncached"
 )
 
@@ -84,6 +85,7 @@ func write(t *testing.T, path, text string) {
 // Runs the first step of the JavaScript guides as people do: in a directory with a space in its name, which Git for Windows has
 // checked out, and with NODE_ENV=production. Fakes replace node and npm.
 func TestInstallJS_WorksInAnyCheckout(t *testing.T) {
+	needed.Git(t)
 	origin, clone, tools := t.TempDir(), filepath.Join(t.TempDir(), "My Projects"), t.TempDir()
 	must.Do(t, os.CopyFS(filepath.Join(origin, "scripts/make"), os.DirFS("make")))
 	for _, name := range []string{".gitattributes", "Makefile", ".ci/schedule.mk", "scripts/with-node", "client/js/package-lock.json"} {
@@ -110,6 +112,7 @@ func TestInstallJS_WorksInAnyCheckout(t *testing.T) {
 
 // The manual's commands write several records, and the first of them changes the checkout.
 func TestRecord_IsDirtyOnlyAfterChangesToCode(t *testing.T) {
+	needed.Git(t)
 	for changed, want := range map[string]string{"docs/results/bench.json": "v1", "README.md": "v1", "fsm/fsm.go": "v1-dirty"} {
 		dir := t.TempDir()
 		must.Do(t, os.CopyFS(filepath.Join(dir, "scripts/make"), os.DirFS("make")))

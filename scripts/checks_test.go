@@ -12,12 +12,14 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/internal/testing/needed"
 )
 
 // runCI runs .ci/run in a new repository that tracks two files: "lock" is clean, and "edited" already has a change.
 // The shell commands install and test stand in for scripts/ci-packages and make.
 func runCI(t *testing.T, install, test string) (string, error) {
 	t.Helper()
+	needed.Git(t)
 	dir := t.TempDir()
 	write(t, filepath.Join(dir, ".ci/run"), string(must.Get(os.ReadFile("../.ci/run"))(t)))
 	write(t, filepath.Join(dir, "scripts/ci-packages"), "#!/bin/sh\n"+install)
@@ -145,6 +147,7 @@ func TestRaceTests_RerunOnlyAfterDetectorCrash(t *testing.T) {
 }
 
 func TestLintNew_FollowsMovedFiles(t *testing.T) {
+	needed.Git(t)
 	dir := t.TempDir()
 	script := regexp.MustCompile(`exempt=\w+`).ReplaceAllString(string(must.Get(os.ReadFile("lint/run"))(t)), "exempt=release")
 	write(t, filepath.Join(dir, "scripts/lint/run"), script)

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/internal/testing/needed"
 )
 
 var (
@@ -60,16 +61,6 @@ func anchors(t *testing.T, path string) []string {
 	return found
 }
 
-// sources returns the files in Git that match a pattern.
-func sources(t *testing.T, pattern string) []string {
-	t.Helper()
-	listed, err := exec.Command("git", "ls-files", pattern).Output()
-	if err != nil {
-		t.Skip("NOT CHECKED: these are not the sources as Git has them:", err)
-	}
-	return strings.Fields(string(listed))
-}
-
 // quoted returns the texts that a document has in backquotes.
 func quoted(t *testing.T, document string) []string {
 	t.Helper()
@@ -83,7 +74,7 @@ func quoted(t *testing.T, document string) []string {
 func TestDocs_NameOnlyExistingFiles(t *testing.T) {
 	t.Chdir("..")
 	checked := 0
-	for _, document := range sources(t, "*.md") {
+	for _, document := range needed.Sources(t, ".", "*.md") {
 		for _, name := range quoted(t, document) {
 			if !pathInProse.MatchString(name) {
 				continue
@@ -108,7 +99,7 @@ func TestDocs_NameOnlyExistingFiles(t *testing.T) {
 func TestDocs_NameOnlyExistingGoIdentifiers(t *testing.T) {
 	t.Chdir("..")
 	namedBy := make(map[string]string)
-	for _, document := range sources(t, "*.md") {
+	for _, document := range needed.Sources(t, ".", "*.md") {
 		aboutCode := document == "docs/contributing/architecture.md" || document == "client/django/django_holdfast/README.md" ||
 			strings.HasPrefix(document, "docs/contributing/decisions/")
 		for _, text := range quoted(t, document) {
@@ -145,7 +136,7 @@ var ownFile = regexp.MustCompile(`^https://github\.com/holdfastdb/holdfast/(?:bl
 func TestDocs_LinksResolve(t *testing.T) {
 	t.Chdir("..")
 	links := 0
-	for _, document := range sources(t, "*.md") {
+	for _, document := range needed.Sources(t, ".", "*.md") {
 		for _, line := range prose(t, document) {
 			for _, match := range documentLink.FindAllStringSubmatch(line, -1) {
 				path, anchor, _ := strings.Cut(match[1], "#")
@@ -194,7 +185,7 @@ func TestDocs_KeepReleasedAnchors(t *testing.T) {
 func TestDocs_IndexListsEveryPage(t *testing.T) {
 	t.Chdir("..")
 	list := strings.Join(prose(t, "docs/README.md"), "\n")
-	for _, page := range slices.Concat(sources(t, ":(glob)docs/*.md"), sources(t, ":(glob)docs/contributing/*.md")) {
+	for _, page := range slices.Concat(needed.Sources(t, ".", ":(glob)docs/*.md"), needed.Sources(t, ".", ":(glob)docs/contributing/*.md")) {
 		// formats.md only leads to its successor: the OpenAPI documents of early releases name it.
 		if name := strings.TrimPrefix(page, "docs/"); name != "README.md" && name != "formats.md" && !strings.Contains(list, "]("+name+")") {
 			t.Errorf("docs/README.md has no link to %s", name)
@@ -263,7 +254,7 @@ var (
 // zsh, the default shell of macOS, passes a pasted comment to the command as arguments.
 func TestDocs_ShellCommandsHaveNoComments(t *testing.T) {
 	t.Chdir("..")
-	for _, document := range sources(t, "*.md") {
+	for _, document := range needed.Sources(t, ".", "*.md") {
 		text := must.Get(os.ReadFile(document))(t)
 		for _, block := range shellBlock.FindAll(text, -1) {
 			if line := shellComment.Find(block); line != nil {
@@ -276,7 +267,7 @@ func TestDocs_ShellCommandsHaveNoComments(t *testing.T) {
 // npm omits checksums and other platforms' packages if it writes a lock file from an existing node_modules.
 func TestLockFiles_AreCompleteAndPortable(t *testing.T) {
 	t.Chdir("..")
-	for _, file := range sources(t, "*package-lock.json") {
+	for _, file := range needed.Sources(t, ".", "*package-lock.json") {
 		var lock struct {
 			Packages map[string]struct {
 				Integrity, Resolved  string

@@ -21,7 +21,7 @@ func TestListener_RejectsNewConnectionsButKeepsBacklog(t *testing.T) {
 			var plain net.ListenConfig
 			plain.SetMultipathTCP(false)
 			ln, err := plain.Listen(t.Context(), network, map[string]string{"tcp4": "127.0.0.1:0", "tcp6": "[::1]:0"}[network])
-			if network == "tcp6" && errors.Is(err, syscall.EADDRNOTAVAIL) {
+			if network == "tcp6" && (errors.Is(err, syscall.EADDRNOTAVAIL) || errors.Is(err, syscall.EAFNOSUPPORT)) {
 				t.Skip("NOT CHECKED: no IPv6 here")
 			}
 			if err != nil {

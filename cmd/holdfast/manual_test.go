@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/internal/testing/needed"
 	_ "github.com/holdfastdb/holdfast/internal/testing/uncached"
 )
 
@@ -132,12 +132,8 @@ var inBackquotes = regexp.MustCompile("`([^`]+)`")
 var mention = regexp.MustCompile("(?m)`(?:bin/)?holdfast ([a-z][^`]*)`|^ *(?:\\$ |sudo )?(?:bin/|\\./)?holdfast ([a-z].*)$")
 
 func TestManual_NamesOnlyExistingCommands(t *testing.T) {
-	listed, err := exec.Command("git", "-C", "../..", "ls-files", "*.md").Output()
-	if err != nil {
-		t.Skip("NOT CHECKED: these are not the sources as Git has them:", err)
-	}
 	checked := 0
-	for _, page := range strings.Fields(string(listed)) {
+	for _, page := range needed.Sources(t, "../..", "*.md") {
 		for _, found := range mention.FindAllStringSubmatch(string(must.Get(os.ReadFile("../../"+page))(t)), -1) {
 			if args := found[1] + found[2]; args != "keys" { // a group of commands
 				checkCommand(t, (&program{}).root(), page, args)

@@ -20,7 +20,7 @@ START_TIME = 60  # maximum seconds for a node to start, long enough for a busy m
 
 # The settings of the developer's shell must reach neither the tests nor the processes that they start.
 for variable in list(os.environ):
-    if re.match(r"HOLDFAST_(?!(BIN|TOOLS|REDIS_CASES|TEST_.*)$)", variable):
+    if re.match(r"HOLDFAST_(?!(BIN|TOOLS|REDIS_CASES|TEST_.*)$)|(?i:(http|all)_proxy)$|LC_", variable):
         del os.environ[variable]
 
 

@@ -10,6 +10,10 @@ import (
 // testVariable matches the variables that configure the tests themselves.
 var testVariable = regexp.MustCompile(`^HOLDFAST_(BIN|TOOLS|REDIS_CASES|TEST_.*)$`)
 
+// machineVariable matches a proxy, which can't reach loopback, and a locale, which bash warns about if it's missing.
+// Go's downloads still have HTTPS_PROXY.
+var machineVariable = regexp.MustCompile(`^((?i:http|all)_(?i:proxy)|LC_.*)$`)
+
 // init removes the developer's own settings from the environment of every test and script that starts nodes. They would
 // configure those nodes, and send commands to the developer's cluster.
 func init() {
@@ -18,7 +22,7 @@ func init() {
 	}
 	for _, pair := range os.Environ() {
 		name, _, _ := strings.Cut(pair, "=")
-		if strings.HasPrefix(name, "HOLDFAST_") && !testVariable.MatchString(name) {
+		if strings.HasPrefix(name, "HOLDFAST_") && !testVariable.MatchString(name) || machineVariable.MatchString(name) {
 			os.Unsetenv(name)
 		}
 	}

@@ -6,7 +6,12 @@
 package needed
 
 import (
+	"fmt"
 	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/holdfastdb/holdfast/internal/testing/harness"
@@ -29,6 +34,33 @@ func Program(t testing.TB, name string) string {
 	t.Helper()
 	Time(t)
 	path, err := harness.Program(name)
+	skipIfMissing(t, err)
+	return path
+}
+
+// Git skips or fails the test if git is missing. Unlike Program, it lets the test run with -short.
+func Git(t testing.TB) {
+	t.Helper()
+	_, err := harness.Program("git")
+	skipIfMissing(t, err)
+}
+
+// Sources returns the files below dir that match a pattern, and that Git tracks. It skips or fails the test if there are none,
+// as in a source archive.
+func Sources(t testing.TB, dir, pattern string) []string {
+	t.Helper()
+	listed, err := exec.Command("git", "-C", dir, "ls-files", "--error-unmatch", pattern).Output()
+	if err != nil {
+		skipIfMissing(t, fmt.Errorf("the tests that need a Git checkout: %w", err))
+	}
+	return slices.DeleteFunc(strings.Fields(string(listed)), func(name string) bool {
+		_, err := os.Lstat(filepath.Join(dir, name))
+		return err != nil // deleted, but not committed yet
+	})
+}
+
+func skipIfMissing(t testing.TB, err error) {
+	t.Helper()
 	switch {
 	case err == nil:
 	case os.Getenv(variable) == "required":
@@ -36,5 +68,4 @@ func Program(t testing.TB, name string) string {
 	default:
 		t.Skip("NOT CHECKED: ", err)
 	}
-	return path
 }
