@@ -55,18 +55,13 @@ func TestBuild_ShowsProgressAndRequiredGo(t *testing.T) {
 }
 
 func TestBuild_IgnoresAnOuterRepository(t *testing.T) {
-	outer := t.TempDir()
-	dir := filepath.Join(outer, "holdfast")
-	must.Do(t, os.CopyFS(filepath.Join(dir, "scripts/make"), os.DirFS("make")))
-	for _, name := range []string{"Makefile", ".ci/schedule.mk"} {
-		write(t, filepath.Join(dir, name), string(must.Get(os.ReadFile(filepath.Join("..", name)))(t)))
-	}
-	write(t, filepath.Join(outer, "bin/git"), "#!/bin/sh\necho v4.2.0") // what Git finds in a parent directory
+	dir, tools := checkoutWith(t), t.TempDir()
+	write(t, filepath.Join(tools, "git"), "#!/bin/sh\necho v4.2.0") // what Git finds in a parent directory
 	write(t, filepath.Join(dir, "scripts/build"), "#!/bin/sh\necho \"$1\"")
 	wantFlags := func(want string) {
 		t.Helper()
 		build := exec.CommandContext(t.Context(), "make", "-s", "--no-print-directory", "-C", dir, "build")
-		build.Env = []string{"PATH=" + filepath.Join(outer, "bin") + ":" + os.Getenv("PATH"), "GO=true"}
+		build.Env = []string{"PATH=" + tools + ":" + os.Getenv("PATH"), "GO=true"}
 		if got := strings.TrimSpace(string(must.Get(build.Output())(t))); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
@@ -74,6 +69,17 @@ func TestBuild_IgnoresAnOuterRepository(t *testing.T) {
 	wantFlags("-X main.version=dev -X main.commit=")
 	write(t, filepath.Join(dir, ".git"), "")
 	wantFlags("-X main.version=v4.2.0 -X main.commit=v4.2.0")
+}
+
+// checkoutWith returns a new directory with the makefiles, and with these other files of the repository.
+func checkoutWith(t *testing.T, names ...string) string {
+	t.Helper()
+	dir := t.TempDir()
+	must.Do(t, os.CopyFS(filepath.Join(dir, "scripts/make"), os.DirFS("make")))
+	for _, name := range append(names, "Makefile", ".ci/schedule.mk") {
+		write(t, filepath.Join(dir, name), string(must.Get(os.ReadFile(filepath.Join("..", name)))(t)))
+	}
+	return dir
 }
 
 func write(t *testing.T, path, text string) {
@@ -86,11 +92,8 @@ func write(t *testing.T, path, text string) {
 // checked out, and with NODE_ENV=production. Fakes replace node and npm.
 func TestInstallJS_WorksInAnyCheckout(t *testing.T) {
 	needed.Git(t)
-	origin, clone, tools := t.TempDir(), filepath.Join(t.TempDir(), "My Projects"), t.TempDir()
-	must.Do(t, os.CopyFS(filepath.Join(origin, "scripts/make"), os.DirFS("make")))
-	for _, name := range []string{".gitattributes", "Makefile", ".ci/schedule.mk", "scripts/with-node", "client/js/package-lock.json"} {
-		write(t, filepath.Join(origin, name), string(must.Get(os.ReadFile(filepath.Join("..", name)))(t)))
-	}
+	origin := checkoutWith(t, ".gitattributes", "scripts/with-node", "client/js/package-lock.json")
+	clone, tools := filepath.Join(t.TempDir(), "My Projects"), t.TempDir()
 	write(t, filepath.Join(tools, "node"), "#!/bin/sh\n")
 	write(t, filepath.Join(tools, "npm"), `#!/bin/sh
 		mkdir node_modules
@@ -114,11 +117,7 @@ func TestInstallJS_WorksInAnyCheckout(t *testing.T) {
 func TestRecord_IsDirtyOnlyAfterChangesToCode(t *testing.T) {
 	needed.Git(t)
 	for changed, want := range map[string]string{"docs/results/bench.json": "v1", "README.md": "v1", "fsm/fsm.go": "v1-dirty"} {
-		dir := t.TempDir()
-		must.Do(t, os.CopyFS(filepath.Join(dir, "scripts/make"), os.DirFS("make")))
-		for _, name := range []string{"Makefile", ".ci/schedule.mk"} {
-			write(t, filepath.Join(dir, name), string(must.Get(os.ReadFile(filepath.Join("..", name)))(t)))
-		}
+		dir := checkoutWith(t)
 		write(t, filepath.Join(dir, changed), "old")
 		steps := exec.CommandContext(t.Context(), "sh", "-ec", `
 			git init -q && git add . && git -c user.name=test -c user.email=test@example.com commit -qm test && git tag v1

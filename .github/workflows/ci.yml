@@ -26,7 +26,7 @@ jobs:
         with:
           go-version: "1.26"
           check-latest: true
-      - run: make test lint
+      - run: make test lint RETRY=
 
   test:
     runs-on: ubuntu-24.04

@@ -21,17 +21,19 @@ GO_TEST_FLAGS := -vet=off -ldflags=-w -p 3
 RACE := GORACE='atexit_sleep_ms=50 clear_shadow_mmap_threshold=67108864' $(ROOT)/scripts/race-tests $(GOTESTSUM)
 LONG := $(GO_TEST_FLAGS) -parallel 4 -timeout 40m
 
-IF_INSTALLED = || { test $$? = 3 && echo 'NOT CHECKED: the $(1) clients: see above what to install'; }
+# Exit code 3 means that a program is missing. The file adds that to the last lines of `make test`.
+IF_INSTALLED = || { test $$? = 3 && note='NOT CHECKED: the $(1) clients, which need $(2)' && echo "$$note" && \
+	echo "{\"Output\":\"$$note\"}" >$(ROOT)/bin/test-$(1).json; }
 quick-go:
-	@cd client && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(call QUICK,client) ./...
+	@cd client && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(call QUICK,client,./...)
 quick-redis:
-	@cd client/conformance/redis && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(call QUICK,redis) ./...
+	@cd client/conformance/redis && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(call QUICK,redis,./...)
 quick-js:
-	@cd client/js && { $(NPM_CI) && $(WITH_NODE) npx vitest run $(SHUFFLE) node/test/nodes next/test/nodes; } $(call IF_INSTALLED,JavaScript)
+	@cd client/js && { $(NPM_CI) && $(WITH_NODE) npx vitest run $(SHUFFLE) node/test/nodes next/test/nodes; } $(call IF_INSTALLED,JavaScript,Node.js and npm)
 quick-django:
-	@scripts/test-django tests.test_contract tests.test_sessions.SiteTests $(call IF_INSTALLED,Django)
+	@scripts/test-django tests.test_contract tests.test_sessions.SiteTests $(call IF_INSTALLED,Django,the packages named above)
 quick-python:
-	@(command -v python3 >/dev/null || exit 3; cd client/python && python3 -m unittest tests.test_client) $(call IF_INSTALLED,Python)
+	@(command -v python3 >/dev/null || exit 3; cd client/python && python3 -m unittest tests.test_client) $(call IF_INSTALLED,Python,python3)
 
 test-client: build bin/gotestsum ## Test one part: test the Go client against real nodes
 	@cd client && HOLDFAST_BIN=$(ROOT)/bin/holdfast CGO_ENABLED=1 $(RACE) -- -race $(LONG) ./...
