@@ -101,7 +101,7 @@ func TestInstallJS_WorksInAnyCheckout(t *testing.T) {
 	steps := exec.CommandContext(t.Context(), "sh", "-ec", `
 		git init -q && git add . && git -c user.name=test -c user.email=test@example.com commit -qm test
 		git clone -q -c core.autocrlf=true . "$0"
-		make -C "$0" help | grep chaos-short
+		make -C "$0" help-all | grep chaos-short
 		make -C "$0" install-js`, clone)
 	steps.Dir = origin
 	steps.Env = []string{"PATH=" + tools + ":" + os.Getenv("PATH"), "HOME=" + tools, "GO=true", "NODE_ENV=production"}
