@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	"pgregory.net/rapid"
 
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/internal/testing/needed"
 )
 
 // testHalfBytes is so small that a test fills the journal many times.
@@ -120,7 +120,7 @@ func (s *Store) settled(t *testing.T) {
 // sectors that it writes to the journal, only some reach the disk. The log must then be the
 // one before or the one after the operation.
 func TestJournal_PowerLossKeepsAppendedEntries(t *testing.T) {
-	seed := rapid.Uint64().Example() // obeys RAPID_SEED
+	seed := needed.Seed()
 	random := rand.New(rand.NewPCG(seed, 0))
 	s, dir := openJournaled(t)
 	last, term, cuts := uint64(0), uint64(1), 0
@@ -297,7 +297,7 @@ func TestJournal_CompactionKeepsUnmovedEntries(t *testing.T) {
 }
 
 func TestJournal_FlippedBitLosesNoEntrySilently(t *testing.T) {
-	seed := rapid.Uint64().Example() // obeys RAPID_SEED
+	seed := needed.Seed()
 	random := rand.New(rand.NewPCG(seed, 0))
 	s, dir := openJournaled(t)
 	for last := uint64(0); last < 40 || s.journal.used < testHalfBytes/2; last++ {

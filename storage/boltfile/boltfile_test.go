@@ -15,9 +15,9 @@ import (
 	"testing"
 
 	"go.etcd.io/bbolt"
-	"pgregory.net/rapid"
 
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/internal/testing/needed"
 )
 
 // writeFile returns a file that has a tree of several levels, an inline bucket, overflow
@@ -114,7 +114,7 @@ func TestCheck_DetectsFlippedStructureBits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	seed := rapid.Uint64().Example() // obeys RAPID_SEED
+	seed := needed.Seed()
 	random := rand.New(rand.NewPCG(seed, 0))
 	pageSize := os.Getpagesize()
 	file := must.Get(os.OpenFile(path, os.O_RDWR, 0))(t)

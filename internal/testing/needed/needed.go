@@ -1,4 +1,4 @@
-// Package needed decides which tests run.
+// Package needed decides which tests run, and with which seed.
 //
 // `make test` passes -short. It leaves out the tests that need much time or programs other than Go. `make test-all` runs them:
 // it installs the programs with scripts/ci-packages. If that succeeds, it sets HOLDFAST_TOOLS=required, so that a test fails
@@ -7,10 +7,12 @@ package needed
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -26,6 +28,14 @@ func Time(t testing.TB) {
 	if testing.Short() {
 		t.Skip("left out by -short")
 	}
+}
+
+// Seed returns the seed for a test's random input. `make test` fixes it with the variable that package rapid reads.
+func Seed() uint64 {
+	if seed, err := strconv.ParseUint(os.Getenv("RAPID_SEED"), 10, 64); err == nil {
+		return seed
+	}
+	return rand.Uint64()
 }
 
 // Program returns the path of a program that the test needs. It skips the test if the tests run with -short. If the program

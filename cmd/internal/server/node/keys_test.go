@@ -55,7 +55,7 @@ func TestKeys_LastUseSurvivesRestart(t *testing.T) {
 }
 
 func TestKeys_FileChangeIsLoadedAndAuditedOnce(t *testing.T) {
-	c := nodetest.NewCluster(t, 3)
+	c := nodetest.NewCluster(t, 3, nodetest.SteadyLeader)
 	first, last := c.Nodes[0], c.Nodes[2]
 	audited := func(action string) int {
 		return strings.Count(first.Ask("GET", "/api/audit/", "Bearer "+c.Operator, "").Body, `"action":"key.`+action)
