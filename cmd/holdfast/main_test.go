@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/holdfastdb/holdfast/internal/testing/needed"
 )
 
 // programs maps names to functions. If the test binary is started under one of these names, it runs the function instead
@@ -20,6 +22,7 @@ func TestMain(m *testing.M) { testscript.Main(m, programs) }
 // holdfast runs a holdfast command in this process, with the given environment variables only.
 func holdfast(t *testing.T, environ []string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
+	needed.NoInstallation(t)
 	var out, errs bytes.Buffer
 	code = (&program{environ: environ, stdout: &out, stderr: &errs}).main(t.Context(), args)
 	return code, out.String(), errs.String()
@@ -27,6 +30,7 @@ func holdfast(t *testing.T, environ []string, args ...string) (code int, stdout,
 
 // TestCommandLine_RunsScripts runs the command line as a user would. The scripts are in testdata/script.
 func TestCommandLine_RunsScripts(t *testing.T) {
+	needed.NoInstallation(t)
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata/script",
 		RequireExplicitExec: true,

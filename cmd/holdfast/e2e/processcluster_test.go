@@ -44,6 +44,7 @@ func TestMain(m *testing.M) {
 // holdfast runs a command with the given environment variables only.
 func holdfast(t *testing.T, environ []string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
+	needed.NoInstallation(t)
 	var out, errs strings.Builder
 	cmd := exec.CommandContext(t.Context(), program, args...)
 	cmd.Env, cmd.Stdout, cmd.Stderr = append([]string{}, environ...), &out, &errs // nil would inherit all variables

@@ -6,6 +6,7 @@
 package needed
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -44,7 +45,7 @@ func Program(t testing.TB, name string) string {
 	t.Helper()
 	Time(t)
 	path, err := harness.Program(name)
-	skipIfMissing(t, err)
+	skipOnError(t, err)
 	return path
 }
 
@@ -52,7 +53,16 @@ func Program(t testing.TB, name string) string {
 func Git(t testing.TB) {
 	t.Helper()
 	_, err := harness.Program("git")
-	skipIfMissing(t, err)
+	skipOnError(t, err)
+}
+
+// NoInstallation skips or fails the test if Holdfast is installed on this machine. The test's commands would read that node's
+// settings, and could be sent to it.
+func NoInstallation(t testing.TB) {
+	t.Helper()
+	if _, err := os.Stat("/etc/holdfast"); err == nil {
+		skipOnError(t, errors.New("the command line, because it would use the node in /etc/holdfast"))
+	}
 }
 
 // Sources returns the files below dir that match a pattern, and that Git tracks. It skips or fails the test if there are none,
@@ -61,7 +71,7 @@ func Sources(t testing.TB, dir, pattern string) []string {
 	t.Helper()
 	listed, err := exec.Command("git", "-C", dir, "ls-files", "--error-unmatch", pattern).Output()
 	if err != nil {
-		skipIfMissing(t, fmt.Errorf("the tests that need a Git checkout: %w", err))
+		skipOnError(t, fmt.Errorf("the tests that need a Git checkout: %w", err))
 	}
 	return slices.DeleteFunc(strings.Fields(string(listed)), func(name string) bool {
 		_, err := os.Lstat(filepath.Join(dir, name))
@@ -69,7 +79,7 @@ func Sources(t testing.TB, dir, pattern string) []string {
 	})
 }
 
-func skipIfMissing(t testing.TB, err error) {
+func skipOnError(t testing.TB, err error) {
 	t.Helper()
 	switch {
 	case err == nil:

@@ -14,11 +14,13 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/internal/server/config"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/internal/testing/needed"
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 	_ "github.com/holdfastdb/holdfast/internal/testing/uncached"
 )
 
 func TestDoctor_FindsNodeOfSystemdUnit(t *testing.T) {
+	needed.NoInstallation(t)
 	pages := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Holdfast-Node", "n1")
 		testkit.Pages{NotReady: true}.ServeHTTP(w, r)

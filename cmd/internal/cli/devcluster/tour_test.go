@@ -16,6 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/child"
 	"github.com/holdfastdb/holdfast/internal/testing/harness"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/internal/testing/needed"
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
@@ -28,6 +29,7 @@ const logIn = `curl 127.0.0.1:8080/api/sessions/create/ -H "Authorization: Beare
 
 // Types the commands of the pages for new users, on other ports than those of the pages.
 func TestManual_FirstPagesMatchCommandOutput(t *testing.T) {
+	needed.NoInstallation(t)
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip("NOT CHECKED: the tour: ", err)
 	}
