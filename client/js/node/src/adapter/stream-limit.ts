@@ -9,7 +9,9 @@ const warningMs = 60_000;
 /** Returns how many streams fit into a third of the heap, or of the container's memory if that is smaller. */
 function defaultLimit(): number {
   const heap = heapLimit();
-  return heap ? Math.floor(Math.min(heap, globalThis.process.constrainedMemory?.() || Infinity) / 3 / streamBytes) : Infinity;
+  if (!heap) return Infinity;
+  const container = "Deno" in globalThis ? 0 : globalThis.process.constrainedMemory?.(); // Deno would need --allow-sys
+  return Math.floor(Math.min(heap, container || Infinity) / 3 / streamBytes);
 }
 
 /** Keeps the event streams of open browsers from exhausting the memory of the process. */

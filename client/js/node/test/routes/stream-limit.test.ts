@@ -90,6 +90,7 @@ test.for([0, -1, 1.5, NaN, "500", null])("maxStreams %j is rejected", (value) =>
 test.for<[string, string, string]>([
   ["a third of the heap", "", "1000"],
   ["a third of a smaller container", "process.constrainedMemory = () => 150e6", "500"],
+  ["found without a permission in Deno", "globalThis.Deno = {}; process.constrainedMemory = () => process.exit(1)", "1000"],
   ["none in Bun", "globalThis.Bun = {}", "Infinity"],
   ["none in an old Node.js", "delete process.getBuiltinModule", "Infinity"],
 ])("the default limit is %s", ([, runtime, limit]) => {
