@@ -166,6 +166,12 @@ test.each<[Record<string, string>, boolean]>([
   expect(target(await open("&moved=1", { headers }))).toContain(issuer);
 });
 
+test("in development, a login at localhost moves to the host of appUrl", async () => {
+  vi.stubEnv("NODE_ENV", "development");
+  const first = await setUp().open("", { headers: { host: "localhost:3000" } });
+  expect(target(first)).toBe(`${appUrl}/login?return_to=%2Fcart&moved=1`);
+});
+
 test.each([
   ["GET", "/login"], // a proxy has stripped the prefix
   ["POST", "/store/login"],

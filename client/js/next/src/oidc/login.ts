@@ -52,7 +52,8 @@ function addressOnAppHost({ method, headers, url }: Request, { home }: Settings)
   const hostname = host?.toLowerCase().replace(/:\d+$/, "");
   if (!hostname || hostname === app.hostname) return undefined;
   // Such a name comes from a proxy. A move would change nothing, and loop if the app's route drops `moved`.
-  if (isInternal(hostname) && !isInternal(app.hostname)) return undefined;
+  // But a developer with a tunnel does open localhost.
+  if (isInternal(hostname) && !isInternal(app.hostname) && process.env["NODE_ENV"] !== "development") return undefined;
   // A proxy may hide the browser's host, so move only once. If it also strips a prefix, the browser's path is unknown.
   const path = addBasePath(asked.pathname);
   if (method !== "GET" || asked.searchParams.has("moved") || !path.startsWith(app.pathname)) return undefined;
