@@ -47,7 +47,7 @@ export const keywords: Record<string, string> = {
   "javascript#typescript": "types typings, property does not exist, augmentation",
   "keys#api-keys": "ACL permissions, read-only credentials",
   "logins#back-channel-logout": "single federated logout, SLO",
-  "logins#login-providers": "SSO social login, static site without a backend",
+  "logins#login-jwts": "SSO social login, static site without a backend",
   "logout#expiry-and-logout": "clear delete end destroy session",
   "logout#limit-concurrent-logins-per-user": "only one single session device per account, prevent multiple, maximum",
   "logout#log-a-user-out-of-all-devices": "log out everywhere, force logout from the server, kick ban block, revoke after password change reset",
