@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -96,9 +97,8 @@ type Call struct {
 	Status int           // 0 until the head is written
 	Size   int           // bytes of the body
 
-	// values saves an allocation for each of the first headers that SetHeader adds.
-	values     [4]string
-	usedValues uint8
+	// values saves an allocation for each of the first headers that SetHeader adds. An empty one is free.
+	values [4]string
 
 	Streamed bool // the response is an event stream or an archive
 	NoRoom   bool // the request is for an event stream, and the node has reached its limit of those
@@ -152,12 +152,12 @@ func (c *Call) InTrueTime(of *session.Session, now session.Time) (*session.Sessi
 
 // SetHeader sets a header of the response to one value. The key must be in canonical form.
 func (c *Call) SetHeader(key, value string) {
-	if int(c.usedValues) == len(c.values) {
+	n := slices.Index(c.values[:], "")
+	if n < 0 || value == "" {
 		c.w.Header()[key] = []string{value}
 		return
 	}
-	n := c.usedValues
-	c.values[n], c.usedValues = value, n+1
+	c.values[n] = value
 	c.w.Header()[key] = c.values[n : n+1 : n+1]
 }
 
