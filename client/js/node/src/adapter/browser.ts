@@ -6,6 +6,7 @@ import type { ConfiguredAttributes } from "./cookie.js";
 import type { CookieAttributes, Cookies } from "./cookies.js";
 import { signInOnce, wasReplaced, withSiteDefaults } from "./sign-in.js";
 import type { Site as Application } from "./site.js";
+import type { StreamLimit } from "./stream-limit.js";
 
 export type { CookieAttributes, Cookies };
 
@@ -68,6 +69,11 @@ export class Browser<Data extends object = AnyData> {
   /** Throws an error with status 403 if the request is a write from a page of an origin that isn't trusted. */
   checkOrigin(method: string | undefined): void {
     this.#application.origins.check(method, this.#headers);
+  }
+
+  /** The limit that applies if this request opens an event stream. */
+  get streamLimit(): StreamLimit | undefined {
+    return this.#application.streamLimit;
   }
 
   /** Whether a page of an origin that isn't trusted has caused the request, other than by a link or a redirect. */

@@ -4,7 +4,6 @@ import { failure, json, problem, signedOut } from "./answers.js";
 import type { Application } from "./application.js";
 import type { Browser } from "./browser.js";
 import { watchSignals } from "./shutdown.js";
-import type { StreamLimit } from "./stream-limit.js";
 import { eventStream } from "./stream.js";
 
 /** The maximum length of a patch, in characters. */
@@ -22,10 +21,10 @@ export interface SessionHandlers {
   POST: BrowserHandler;
 }
 
-export function sessionHandlers({ browserWritable, rotate, streamLimit }: Application<any>): SessionHandlers {
+export function sessionHandlers({ browserWritable, rotate }: Application<any>): SessionHandlers {
   watchSignals();
   return {
-    GET: guarded((request, browser) => read(request, browser, streamLimit)),
+    GET: guarded(read),
     PATCH: guarded((request, browser) => update(request, browser, browserWritable)),
     DELETE: guarded(end),
     POST: guarded(async (_, browser) => {
@@ -62,7 +61,7 @@ async function withoutBody({ body, status, headers }: Response): Promise<Respons
   return new Response(null, { status, headers });
 }
 
-async function read(request: Request, browser: Browser, streamLimit: StreamLimit): Promise<Response> {
+async function read(request: Request, browser: Browser): Promise<Response> {
   const asked = new URL(request.url).searchParams;
   const strong = request.headers.get("holdfast-consistency") === "strong";
   const gone = new AbortController();
@@ -79,7 +78,7 @@ async function read(request: Request, browser: Browser, streamLimit: StreamLimit
   if (asked.has("events")) {
     const lastEventId = request.headers.get("last-event-id") ?? undefined;
     const options: StreamOptions = { lastEventId, signal: gone.signal, forBrowser: true };
-    return eventStream(mine.events(options), () => gone.abort(), streamLimit);
+    return eventStream(mine.events(options), () => gone.abort(), browser.streamLimit);
   }
   // A strong read also includes new writes of other processes. Store the log index in a cookie, so that the browser's
   // next read includes them too, whichever node answers.
