@@ -24,7 +24,8 @@ const maxLoggedPath = 512
 const maxFailuresLogged = 100
 
 // writeAccessLog logs a completed call. If Config.AccessLog is AccessLogErrors, it skips health checks, all responses
-// with a status below 500, and streams beyond the node's limit. Failures above maxFailuresLogged are counted in the next line.
+// with a status below 500, and streams beyond the node's limit. It also drops the failures above
+// maxFailuresLogged, and adds their number to its next line as "suppressed".
 //
 // Every request of operators and support staff is also logged as "audit", except for successful
 // reads of the cluster's state by the console, which repeats them every few seconds. The values of parameters and headers are

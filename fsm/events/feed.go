@@ -232,7 +232,7 @@ func (s *Events) awaitsRemoval(id session.ID) bool {
 	return err == nil && !there
 }
 
-// checkFeed ends all streams if this node has long been unable to tell that it is up to date.
+// checkFeed ends all streams once more than feedPatience checks in a row have found that this node may be stale.
 // Otherwise the clients would not notice that they miss events.
 func (s *Events) checkFeed(ctx context.Context) {
 	if s.feed.count() == 0 {

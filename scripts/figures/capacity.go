@@ -16,7 +16,7 @@ const visitSeconds, loadsPerVisit, readsPerVisit = 300, 20, 50
 // The records of the load to plan for, and of twice that load.
 const plannedRecord, doubledRecord = "capacity-2500", "capacity-5000"
 
-// loadOf returns the run in a record of the row capacity.
+// loadOf reads a result file of the capacity benchmark, which has exactly one run.
 func loadOf(name string) results.Load {
 	all := record[results.Bench](name).Loads
 	if len(all) != 1 || all[0].CallsPerPage != dashboardCalls {

@@ -97,7 +97,7 @@ type Call struct {
 	Status int           // 0 until the head is written
 	Size   int           // bytes of the body
 
-	// values saves an allocation for each of the first headers that SetHeader adds. An empty one is free.
+	// values saves an allocation for each of the first headers that SetHeader adds. An empty string marks an unused slot.
 	values [4]string
 
 	Streamed bool // the response is an event stream or an archive

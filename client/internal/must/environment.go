@@ -10,8 +10,8 @@ import (
 // testVariable matches the variables that configure the tests themselves.
 var testVariable = regexp.MustCompile(`^HOLDFAST_(BIN|TOOLS|REDIS_CASES|TEST_.*)$`)
 
-// machineVariable matches a proxy, which can't reach loopback, and a locale, which bash warns about if it's missing.
-// Go's downloads still have HTTPS_PROXY.
+// machineVariable matches the proxy and locale settings that break tests. A proxy can't reach loopback, and bash prints a
+// warning if a locale isn't installed. HTTPS_PROXY stays, because Go needs it to download modules.
 var machineVariable = regexp.MustCompile(`^((?i:http|all)_(?i:proxy)|LC_.*)$`)
 
 // init removes the developer's own settings from the environment of the tests, which all import this package. A client
