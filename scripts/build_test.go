@@ -89,7 +89,7 @@ func write(t *testing.T, path, text string) {
 }
 
 // Runs the first step of the JavaScript guides as people do: in a directory with a space in its name, which Git for Windows has
-// checked out, and with NODE_ENV=production. Fakes replace node and npm.
+// checked out, and with NODE_ENV=production and a CDPATH. Fakes replace node and npm.
 func TestInstallJS_WorksInAnyCheckout(t *testing.T) {
 	needed.Git(t)
 	origin := checkoutWith(t, ".gitattributes", "scripts/with-node", "client/js/package-lock.json")
@@ -104,7 +104,7 @@ func TestInstallJS_WorksInAnyCheckout(t *testing.T) {
 		make -C "$0" help-all | grep chaos-short
 		make -C "$0" install-js`, clone)
 	steps.Dir = origin
-	steps.Env = []string{"PATH=" + tools + ":" + os.Getenv("PATH"), "HOME=" + tools, "GO=true", "NODE_ENV=production"}
+	steps.Env = []string{"PATH=" + tools + ":" + os.Getenv("PATH"), "HOME=" + tools, "GO=true", "NODE_ENV=production", "CDPATH=" + origin}
 	if out, err := steps.CombinedOutput(); err != nil {
 		t.Fatalf("%s%v", out, err)
 	}

@@ -17,7 +17,8 @@ func TestEnvironment_KeepsOnlyTheTestsOwnVariables(t *testing.T) {
 		return
 	}
 	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run="+t.Name())
-	child.Env = append([]string{"HOLDFAST_KEY=e", "HOLDFAST_BIND=f", "http_proxy=g", "ALL_PROXY=h", "LC_ALL=i"}, kept...)
+	const dropped = "HOLDFAST_KEY=e HOLDFAST_BIND=f http_proxy=g ALL_PROXY=h LC_ALL=i CDPATH=k GIT_DIR=l GIT_WORK_TREE=m GIT_INDEX_FILE=n"
+	child.Env = append(strings.Fields(dropped), kept...)
 	if out, err := child.Output(); err != nil || !strings.HasPrefix(string(out), "["+strings.Join(kept, " ")) {
 		t.Errorf("got %s, %v, want %v", out, err, kept)
 	}
