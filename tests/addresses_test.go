@@ -2,7 +2,6 @@ package tests
 
 import (
 	"net/netip"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -31,7 +30,7 @@ var realAddresses = []string{
 func TestExamples_UseReservedAddresses(t *testing.T) {
 	t.Chdir("..")
 	const pattern = `[0-9]{1,3}(\.[0-9]{1,3}){3,}(/[0-9]+)?|[0-9A-Fa-f]{4}(:[0-9A-Fa-f]{0,4}){2,7}(/[0-9]+)?`
-	found, err := exec.Command("git", "grep", "-I", "--word-regexp", "--only-matching", "--extended-regexp", pattern).Output()
+	found, err := gitGrep("-I", "--extended-regexp", pattern)
 	if err != nil {
 		t.Skip("NOT CHECKED: these are not the sources as Git has them:", err)
 	}

@@ -114,11 +114,11 @@ func TestDocs_NameOnlyExistingGoIdentifiers(t *testing.T) {
 	if len(namedBy) < 23 {
 		t.Errorf("only %d names were found", len(namedBy))
 	}
-	search := []string{"grep", "-h", "-o", "-w", "-F"}
+	search := []string{"-h", "-F"}
 	for name := range namedBy {
 		search = append(search, "-e", name)
 	}
-	found, err := exec.Command("git", append(search, "--", "*.go", "client/django/django_holdfast/*.py")...).Output()
+	found, err := gitGrep(append(search, "--", "*.go", "client/django/django_holdfast/*.py")...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,6 +128,12 @@ func TestDocs_NameOnlyExistingGoIdentifiers(t *testing.T) {
 	for name, document := range namedBy {
 		t.Errorf("%s names %s, which no source has", document, name)
 	}
+}
+
+// gitGrep lists the matching words, in the same format whatever the developer's .gitconfig says.
+func gitGrep(args ...string) ([]byte, error) {
+	plain := []string{"grep", "--word-regexp", "--only-matching", "--no-color", "--no-line-number", "--no-column"}
+	return exec.Command("git", append(plain, args...)...).Output()
 }
 
 // ownFile matches links to files of this repository. Documents that are installed without the others need them.
