@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
+	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
@@ -26,6 +27,8 @@ type restartable struct {
 func newRestartable(t *testing.T) *restartable {
 	return &restartable{t: t, file: filepath.Join(t.TempDir(), "restarts")}
 }
+
+func (c *restartable) command() string { return "echo {node} >> " + output.ShellQuote(c.file) }
 
 func (c *restartable) restarts() []string {
 	raw, err := os.ReadFile(c.file)
@@ -59,7 +62,7 @@ func (c *restartable) restart(args ...string) (code int, out, errs string) {
 
 func TestClusterRestart_RestartsInTurnLeaderLast(t *testing.T) {
 	c := newRestartable(t)
-	command := "echo {node} >> " + c.file + "; echo on {host}; echo oops >&2"
+	command := c.command() + "; echo on {host}; echo oops >&2"
 	code, out, errs := c.restart("--yes", "--command", command)
 	if diff := cmp.Diff([]string{"n2", "n3", "n1"}, c.restarts()); code != exitDone || diff != "" {
 		t.Fatalf("exit code %d: %s\n%s%s", code, diff, out, errs)
@@ -67,7 +70,7 @@ func TestClusterRestart_RestartsInTurnLeaderLast(t *testing.T) {
 	if want := "on 192.0.2.2\noops\non 192.0.2.3\noops\non 192.0.2.1\noops\n"; errs != want {
 		t.Errorf("the commands said %q, want %q", errs, want)
 	}
-	for _, want := range []string{"n2  echo n2 >> " + c.file, "restarting n1\nn1 is ready again after ", "done: healthy"} {
+	for _, want := range []string{"n2  echo n2 >> " + output.ShellQuote(c.file), "restarting n1\nn1 is ready again after ", "done: healthy"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("%q is missing in:\n%s", want, out)
 		}
@@ -76,7 +79,7 @@ func TestClusterRestart_RestartsInTurnLeaderLast(t *testing.T) {
 
 func TestClusterRestart_StopsAtFailureAndResumes(t *testing.T) {
 	c := newRestartable(t)
-	command := "echo {node} >> " + c.file
+	command := c.command()
 	code, _, errs := c.restart("--yes", "--command", "test {node} != n3 && "+command)
 	if code != exitFailed || !strings.Contains(errs, "stopped at n3: its command failed: exit status 1; ") || !strings.HasSuffix(errs, "run the same command for the remaining nodes: n3 n1\n") {
 		t.Errorf("exit code %d: %s", code, errs)
@@ -115,7 +118,7 @@ func TestClusterRestart_WaitsForHealthyNode(t *testing.T) {
 			c := newRestartable(t)
 			c.change = test.change
 			if test.command == "" {
-				test.command = "echo {node} >> " + c.file
+				test.command = c.command()
 			}
 			code, _, errs := c.restart("--yes", "--wait", "1s", "--command", test.command)
 			if code != exitFailed || !strings.Contains(errs, test.want) || !strings.HasSuffix(errs, "the remaining nodes: n2 n3 n1\n") || len(c.restarts()) > 1 {
@@ -158,7 +161,7 @@ func TestClusterRestart_SlowNode(t *testing.T) {
 					test.change(s)
 				}
 			}
-			code, _, errs := c.restart("--yes", "--wait", "1s", "--command", "echo {node} >> "+c.file, "n1", "n2", "n3")
+			code, _, errs := c.restart("--yes", "--wait", "1s", "--command", c.command(), "n1", "n2", "n3")
 			if !slices.Equal(c.restarts(), test.want) || (code == exitDone) != (len(test.want) == 3) {
 				t.Errorf("exit code %d, restarts of %v: %s", code, c.restarts(), errs)
 			}
@@ -178,7 +181,7 @@ func TestClusterRestart_RequiresHealthyCluster(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			c := newRestartable(t)
 			c.change = test.change
-			command := "echo {node} >> " + c.file
+			command := c.command()
 			if code, _, errs := c.restart("--yes", "--command", command, "n2"); code != exitFailed || !strings.Contains(errs, test.want) || len(c.restarts()) > 0 {
 				t.Errorf("exit code %d, restarts of %v: %s", code, c.restarts(), errs)
 			}
@@ -206,7 +209,7 @@ func TestClusterRestart_ConfirmsAndValidatesArguments(t *testing.T) {
 		{[]string{"--yes", "--wait", "0"}, exitUsage, "wait 0s: must be at least 1s"},
 	} {
 		c := newRestartable(t)
-		code, out, errs := c.restart(append([]string{"--command", "echo {node} >> " + c.file}, test.args...)...)
+		code, out, errs := c.restart(append([]string{"--command", c.command()}, test.args...)...)
 		if code != test.code || !strings.Contains(out+errs, test.want) || len(c.restarts()) > 0 {
 			t.Errorf("%v: exit code %d, restarts of %v\n%s%s", test.args, code, c.restarts(), out, errs)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
+	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/server/datadir"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
@@ -47,7 +48,7 @@ func TestDoctor_SuggestsChmodForReadOnlyFiles(t *testing.T) {
 	must.Do(t, os.WriteFile(table, nil, 0o400))
 	c := serving(t, table)
 	c.cfg.DataDir = dir
-	if found := c.dataDir(); len(found) != 1 || !strings.HasSuffix(found[0].Remedy, "; chmod -R u+rwX "+dir) {
+	if found := c.dataDir(); len(found) != 1 || !strings.HasSuffix(found[0].Remedy, "; chmod -R u+rwX "+output.ShellQuote(dir)) {
 		t.Errorf("%+v", found)
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/holdfastdb/holdfast/cmd/internal/output"
 )
 
 func TestAllowWriting_ExplainsSystemdOverride(t *testing.T) {
@@ -14,7 +16,7 @@ func TestAllowWriting_ExplainsSystemdOverride(t *testing.T) {
 		want         string
 	}{
 		{"", dir, "check the disk"},
-		{"0123", dir, "run as root systemctl edit holdfast, add the lines [Service] and ReadWritePaths=" + dir + ", and run"},
+		{"0123", dir, "run as root systemctl edit holdfast, add the lines [Service] and ReadWritePaths=" + output.ShellQuote(dir) + ", and run"},
 		{"0123", missing, " -m 700 '" + missing + "', then systemctl edit holdfast, add the lines [Service] and ReadWritePaths='" + missing + "', and run"},
 	} {
 		t.Setenv("INVOCATION_ID", c.service)
