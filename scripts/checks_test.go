@@ -26,7 +26,8 @@ func runCI(t *testing.T, install, test string) (string, error) {
 	write(t, filepath.Join(dir, "make"), "#!/bin/sh\n"+test)
 	run := exec.CommandContext(t.Context(), "bash", "-ec", "git init -q; touch lock edited; git add .; echo >edited; .ci/run")
 	run.Dir = dir
-	run.Env = append(os.Environ(), "HOLDFAST_TOOLS=", "PATH="+dir+":"+os.Getenv("PATH"))
+	run.Env = append(os.Environ(), "HOLDFAST_TOOLS=", "PATH="+dir+":"+os.Getenv("PATH"),
+		"GIT_CONFIG_GLOBAL=/dev/null", "GIT_CONFIG_NOSYSTEM=1") // core.autocrlf would print warnings
 	out, err := run.CombinedOutput()
 	return string(out), err
 }

@@ -11,8 +11,8 @@ import (
 var testVariable = regexp.MustCompile(`^HOLDFAST_(BIN|TOOLS|REDIS_CASES|TEST_.*)$`)
 
 // machineVariable matches the shell's settings that break tests. A proxy can't reach loopback. HTTPS_PROXY stays, because Go
-// needs it to download modules. CDPATH and a missing locale make bash print extra lines. Git sets its variables for hooks, and
-// they would send a test's `git init` and `git add` to the developer's repository.
+// needs it to download modules. CDPATH and a missing locale make bash print extra lines. Git sets the GIT_
+// variables for hooks. With them, a test's `git init` would change the developer's repository.
 var machineVariable = regexp.MustCompile(`^((?i:http|all)_(?i:proxy)|LC_.*|CDPATH|GIT_(DIR|WORK_TREE|INDEX_FILE))$`)
 
 // init removes the developer's own settings from the environment of every test and script that starts nodes. They would
