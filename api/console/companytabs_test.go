@@ -23,6 +23,7 @@ type tab struct {
 
 func (b *browser) tab(t *testing.T, p *provider, next string) *tab {
 	t.Helper()
+	b.node.cluster.clock += time.Millisecond // logins that begin in the same millisecond have no order
 	to, err := url.Parse(b.get("/login/sso?next=" + url.QueryEscape(next)).Header().Get("Location"))
 	if err != nil || to.Query().Get("state") == "" {
 		t.Fatalf("%s: %v", to, err)
