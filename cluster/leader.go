@@ -266,7 +266,8 @@ type Election struct {
 	// Pause is how long no write was possible: from the new leader's last contact with the
 	// former one until the opening entry was applied. If Former is empty, it is the time
 	// between the last two entries by the log's clock, which includes the time in which
-	// nobody wrote. It is 0 for the first leader of a cluster.
+	// nobody wrote. It is 0 for the first leader of a cluster. It is too short if a heartbeat
+	// from before a partition arrives after it, because that counts as contact.
 	Pause time.Duration
 }
 

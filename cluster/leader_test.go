@@ -127,6 +127,9 @@ func TestElection_PauseCountsTimeWithoutMajority(t *testing.T) {
 		if leader.node.Leading() {
 			t.Fatal("it leads without a majority")
 		}
+		for _, one := range s.others(leader.id) {
+			s.net.Reject(leader.id, one.id) // drops the heartbeats in transit: see Election.Pause
+		}
 		s.net.HealAll()
 		next := s.leader()
 		e, took := s.election(next), time.Since(cut)

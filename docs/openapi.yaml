@@ -3580,7 +3580,7 @@ components:
         level: {type: string, enum: [info, warn, fail], description: "`warn`: something failed, and the cluster kept working. `fail`: requests failed."}
         node: {type: string, description: "The node's ID."}
         text: {type: string, description: One or two sentences for people.}
-        pause_ms: {type: integer, minimum: 0, description: How long no write was possible at a change of the leader.}
+        pause_ms: {type: integer, minimum: 0, description: "How long no write was possible at a change of the leader. After a network partition, it can be far too short, because a delayed heartbeat counts as contact with the leader."}
         until: {type: string, format: date-time, description: When a node that was down came back.}
         count: {type: integer, minimum: 1, description: "How often the event has occurred. Repeated events are combined."}
         since: {type: string, format: date-time, description: When an event that has occurred several times occurred first.}
