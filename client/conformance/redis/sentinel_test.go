@@ -22,6 +22,8 @@ func testSentinel(t *testing.T, cluster *nodes.Cluster, port redisPort) {
 		MasterName: "mymaster", SentinelAddrs: slices.Clone(port.nodes), SentinelPassword: port.password, Password: port.password,
 	})
 	defer client.Close()
+	// The client asks for the master, and then subscribes on another connection. It would miss a change in between.
+	must.Do(t, client.Ping(t.Context()).Err())
 	var moves []time.Duration
 	for range 3 {
 		if _, err := operator.Cluster().TransferLeadership(t.Context(), ""); err != nil {
