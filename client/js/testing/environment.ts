@@ -5,5 +5,5 @@ for (const name of Object.keys(process.env)) {
   }
 }
 // Vitest keeps an inherited NODE_ENV, and React's production build has no act().
-process.env["NODE_ENV"] = "test";
+Object.assign(process.env, { NODE_ENV: "test" });
 export {};
