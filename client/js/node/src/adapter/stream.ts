@@ -12,6 +12,40 @@ const rejectedMs = 30_000;
 /** Returns the milliseconds until a browser reconnects after its stream has made room. A visible tab polls in that time. */
 const displacedMs = (): number => Math.round(300_000 * (1 + Math.random()));
 
+type Outcome = IteratorResult<OwnEvent> | "rejected";
+
+/**
+ * Returns a function that waits for the next event, and returns undefined if `pulseMs` passes first. It avoids
+ * `Promise.race`, because each race would stay in memory until the event arrives, which may take days.
+ */
+function withPulse(events: AsyncIterable<OwnEvent>): () => Promise<Outcome | undefined> {
+  const iterator = events[Symbol.asyncIterator]();
+  let isRequested = false;
+  let arrived: Outcome | undefined;
+  let wake: () => void;
+  const arrive = (outcome: Outcome): void => {
+    arrived = outcome;
+    wake();
+  };
+  return async () => {
+    if (!isRequested) {
+      iterator.next().then(arrive, () => arrive("rejected"));
+    }
+    if (!arrived) {
+      let timer: ReturnType<typeof setTimeout>;
+      await new Promise<void>((resolve) => {
+        wake = resolve;
+        timer = setTimeout(resolve, pulseMs);
+      });
+      clearTimeout(timer!);
+    }
+    const outcome = arrived;
+    arrived = undefined;
+    isRequested = !outcome;
+    return outcome;
+  };
+}
+
 /**
  * Returns a response that sends each event immediately, as Server-Sent Events. `no-transform` disables compression in
  * Next.js and in the `compression` middleware of Express, which would delay events. X-Accel-Buffering disables the
@@ -22,8 +56,7 @@ const displacedMs = (): number => Math.round(300_000 * (1 + Math.random()));
  */
 export function eventStream(events: AsyncIterable<OwnEvent>, stop: () => void, limit?: StreamLimit): Response {
   const encoder = new TextEncoder();
-  const iterator = events[Symbol.asyncIterator]();
-  let next: Promise<IteratorResult<OwnEvent> | "rejected"> | undefined;
+  const next = withPulse(events);
   let forget: (() => void) | undefined;
   let isDisplaced = false;
   const source: UnderlyingSource<Uint8Array> = {
@@ -37,17 +70,10 @@ export function eventStream(events: AsyncIterable<OwnEvent>, stop: () => void, l
           stop();
         });
       }
-      next ??= iterator.next().catch(() => "rejected");
-      let timer: ReturnType<typeof setTimeout>;
-      const pulse = new Promise<undefined>((resolve) => {
-        timer = setTimeout(() => resolve(undefined), pulseMs);
-      });
-      const result = await Promise.race([next, pulse]);
-      clearTimeout(timer!);
+      const result = await next();
       if (!result) {
         return controller.enqueue(encoder.encode(":\n\n"));
       }
-      next = undefined;
       if (result === "rejected" || result.done) {
         if (result === "rejected" || isDisplaced) {
           controller.enqueue(encoder.encode(`retry: ${isDisplaced ? displacedMs() : rejectedMs}\n\n`));

@@ -1,6 +1,7 @@
 import type { OwnEvent } from "@holdfast/node";
 import { createHoldfast } from "@holdfast/node/routes";
 import { createTwin } from "@holdfast/node/testing";
+import { spawnSync } from "node:child_process";
 import { setImmediate } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { eventStream } from "../../src/adapter/stream.js";
@@ -41,6 +42,37 @@ test("a silent stream shows now and then that it is there, and loses no event by
   } finally {
     vi.useRealTimers();
   }
+});
+
+test("heartbeats leave no promise waiting for the next event", () => {
+  const program = `
+    import { queryObjects } from "node:v8";
+    import { eventStream } from "${new URL("../../dist/adapter/stream.js", import.meta.url)}";
+    globalThis.setTimeout = (beat) => void setImmediate(beat);
+    const event = new Promise(() => {});
+    const reader = eventStream({ [Symbol.asyncIterator]: () => ({ next: () => event }) }, () => {}).body.getReader();
+    const promisesAfter = async (heartbeats) => {
+      for (let i = 0; i < heartbeats; i++) await reader.read();
+      return queryObjects(Promise); // collects the garbage first
+    };
+    const before = await promisesAfter(10);
+    console.log(String((await promisesAfter(1000)) - before));`;
+  const { stdout, stderr } = spawnSync(process.execPath, ["--input-type=module", "-e", program], { encoding: "utf8" });
+  expect(parseInt(stdout), stderr).toBeLessThan(10);
+});
+
+test("an event that arrives between a heartbeat and the next read is sent", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  async function* late(): AsyncGenerator<OwnEvent> {
+    yield await new Promise<OwnEvent>((resolve) => setTimeout(resolve, 16_000, { id: "7", type: "updated" }));
+  }
+  const reader = eventStream(late(), () => {}).body!.getReader();
+  const read = async (): Promise<string> => new TextDecoder().decode((await reader.read()).value);
+  await read();
+  const heartbeat = read();
+  await vi.advanceTimersByTimeAsync(20_000);
+  expect([await heartbeat, await read(), await read()]).toEqual([":\n\n", expect.stringMatching(/^id: 7\n/), ""]);
 });
 
 test("a response that the framework drops, because the visitor has left, keeps no memory", () => {
