@@ -1,6 +1,6 @@
 import type { UnderlyingSource } from "node:stream/web";
 import type { OwnEvent } from "../types.js";
-import { onShutdown } from "./shutdown.js";
+import { onShutdown, streams } from "./shutdown.js";
 import type { StreamLimit } from "./stream-limit.js";
 
 /** Milliseconds between two comments in a stream without events. The comments keep proxies from closing the stream. */
@@ -11,6 +11,9 @@ const rejectedMs = 30_000;
 
 /** Returns the milliseconds until a browser reconnects after its stream has made room. A visible tab polls in that time. */
 const displacedMs = (): number => Math.round(300_000 * (1 + Math.random()));
+
+/** Returns the milliseconds until a browser reconnects after a shutdown. The next process gets about 20 streams a second. */
+const shutdownMs = (): number => Math.round(1_000 + Math.min(300_000, 50 * streams().open.size) * Math.random());
 
 type Outcome = IteratorResult<OwnEvent> | "rejected";
 
@@ -58,7 +61,7 @@ export function eventStream(events: AsyncIterable<OwnEvent>, stop: () => void, l
   const encoder = new TextEncoder();
   const next = withPulse(events);
   let forget: (() => void) | undefined;
-  let isDisplaced = false;
+  let retryMs: number | undefined;
   const source: UnderlyingSource<Uint8Array> = {
     start: (controller) => controller.enqueue(encoder.encode("retry: 1000\n\n")),
     async pull(controller) {
@@ -66,7 +69,7 @@ export function eventStream(events: AsyncIterable<OwnEvent>, stop: () => void, l
       if (!forget) {
         limit?.makeRoom();
         forget = onShutdown((reason) => {
-          isDisplaced = reason === "displaced";
+          retryMs = reason === "displaced" ? displacedMs() : shutdownMs();
           stop();
         });
       }
@@ -75,8 +78,8 @@ export function eventStream(events: AsyncIterable<OwnEvent>, stop: () => void, l
         return controller.enqueue(encoder.encode(":\n\n"));
       }
       if (result === "rejected" || result.done) {
-        if (result === "rejected" || isDisplaced) {
-          controller.enqueue(encoder.encode(`retry: ${isDisplaced ? displacedMs() : rejectedMs}\n\n`));
+        if (result === "rejected" || retryMs) {
+          controller.enqueue(encoder.encode(`retry: ${retryMs ?? rejectedMs}\n\n`));
         }
         forget();
         return controller.close();
