@@ -17,11 +17,17 @@ export async function* messages(
 ): AsyncGenerator<Message, void, undefined> {
   const decoder = new TextDecoder();
   let rest = "";
-  for await (const chunk of body) {
-    alive();
-    const blocks = (rest + decoder.decode(chunk, { stream: true })).split("\n\n");
-    rest = blocks.pop()!;
-    yield* blocks.map(message);
+  const chunks = body[Symbol.asyncIterator]();
+  try {
+    for (let chunk = await chunks.next(); !chunk.done; chunk = await chunks.next()) {
+      alive();
+      const blocks = (rest + decoder.decode(chunk.value, { stream: true })).split("\n\n");
+      rest = blocks.pop()!;
+      yield* blocks.map(message);
+    }
+  } finally {
+    // Closing a broken body fails. With `for await`, that error would turn the caller's `break` into a retry.
+    await chunks.return?.().catch(() => {});
   }
 }
 
