@@ -89,6 +89,9 @@ export async function* follow<Event extends SessionEvent>(
       // Timeouts are already spread, and a frozen node has used up most of a rotation's grace.
       const ms = forBrowser && wasOpen && !timedOut ? spread() : scope.transport.backoff(failures);
       await pause(ms, signal).catch(() => {}); // the loop condition checks the signal
+      while (forBrowser && !signal?.aborted && !nodes.mayRetry()) {
+        await pause(spread(), signal).catch(() => {});
+      }
     }
   } finally {
     wait.end();

@@ -47,6 +47,10 @@ const probeTime = 500;
 const turnTime = 500;
 const quickTurns = 4;
 
+/** Once every attempt has failed for `outageTime`, a process makes one retry per `outageTurn`, until a node responds. */
+const outageTime = 3000;
+const outageTurn = 100;
+
 /** Requests of one kind take about equally long. Saves are the writes that wait their turn on a busy node. */
 export type Kind = "read" | "save" | "other";
 
@@ -76,6 +80,11 @@ export class Nodes {
   #earned = 0;
   /** When a retry last took a turn. */
   #turn = -Infinity;
+  /** When the current series of failures began. A success ends the series, and so does `outageTime` without a failure. */
+  #failingSince = Infinity;
+  #lastFailure = -Infinity;
+  /** When `mayRetry` last allowed a retry. */
+  #retried = -Infinity;
   readonly #ready: (node: string) => Promise<boolean>;
   /** Why the last attempt failed, for the log. Undefined after an answer. */
   fault: HoldfastError | undefined;
@@ -164,6 +173,19 @@ export class Nodes {
     return true;
   }
 
+  /**
+   * Reports whether an attempt may be repeated now. During an outage, the retries of thousands of calls and streams would
+   * use up the app's CPU time. These turns are separate from `takeTurn`, so that waiting saves can't starve a logout.
+   */
+  mayRetry(): boolean {
+    const now = performance.now();
+    if (now - this.#failingSince >= outageTime && now - this.#retried < outageTurn) {
+      return false;
+    }
+    this.#retried = now;
+    return true;
+  }
+
   /** Records that a node has sent a response, whatever its status. */
   heard(node: string): void {
     this.#heard.set(node, performance.now());
@@ -182,12 +204,16 @@ export class Nodes {
   }
 
   failed(node: string): void {
+    const now = performance.now();
+    this.#failingSince = now - this.#lastFailure >= outageTime ? now : Math.min(this.#failingSince, now);
+    this.#lastFailure = now;
     this.#failed.delete(node); // so that the next line puts the node at the end of the map
-    this.#failed.set(node, performance.now());
+    this.#failed.set(node, now);
   }
 
   answered(node: string): void {
     this.fault = undefined;
+    this.#failingSince = Infinity;
     this.#failed.delete(node);
   }
 

@@ -129,14 +129,17 @@ export class Transport {
       this.nodes.failed(node);
       this.nodes.fault = fault;
       const busy = fault.code === "overloaded" || (fault.code !== "no_leader" && performance.now() - began >= busyTime);
+      const isBusySave = busy && kind === "save";
       let wait = this.backoff(attempt);
+      let missed = 0;
       do {
         if (performance.now() + wait >= deadline) {
           throw fault;
         }
         await pause(wait, request.signal);
-        wait = turnInterval;
-      } while (busy && kind === "save" && !this.nodes.takeTurn());
+        // A call that misses its turn in an outage keeps backing off. Otherwise all calls would return at once.
+        wait = isBusySave ? turnInterval : Math.max(turnInterval, this.backoff(attempt + missed++));
+      } while (!(isBusySave ? this.nodes.takeTurn() : this.nodes.mayRetry()));
     }
   }
 
