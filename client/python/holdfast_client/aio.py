@@ -10,7 +10,7 @@ from . import direct
 from .client import Items, SessionInvalidError
 from .client.holdfast import successful
 from .client.process import PerProcess
-from .client.transport import Transport
+from .client.transport import QUEUED, Transport
 from .holdfast import Holdfast
 from .models import UserSession
 from .sessions import CURRENT, Sessions, found, of
@@ -31,8 +31,14 @@ _threads = PerProcess(lambda: ThreadPoolExecutor(MOST_CALLS, "holdfast"))
 
 
 async def in_thread(call: Callable[[], T]) -> T:
-    """Makes a call in a thread, and returns its result."""
-    return await asyncio.get_running_loop().run_in_executor(_threads(), call)
+    """Makes a call in a thread, and returns its result. During an outage, its timeout includes the wait for a thread."""
+    queued = time.monotonic()
+
+    def run() -> T:
+        QUEUED.set(queued)
+        return call()
+
+    return await asyncio.get_running_loop().run_in_executor(_threads(), run)
 
 
 _GET = Sessions.get

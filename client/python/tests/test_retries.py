@@ -4,6 +4,8 @@ import asyncio
 import json
 import logging
 import math
+import socket
+import threading
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -14,6 +16,7 @@ from typing import Any, Awaitable, Callable, Dict, List, Optional, Set
 from unittest import mock
 
 from holdfast_client import Holdfast, UnavailableError, aio
+from holdfast_client.client.node import Answer, Node
 
 Case = Dict[str, Any]
 CASES: List[Case] = json.loads((Path(__file__).parents[2] / "testdata/retries.json").read_text())["cases"]
@@ -151,3 +154,62 @@ class RetryTests(unittest.IsolatedAsyncioTestCase):
         self.assertLessEqual(nodes.requests, case["requests"])
         self.assertLessEqual(nodes.at_home, case.get("atHome", math.inf))
         self.assertEqual(nodes.encodings, {"identity"})
+
+
+class QueueTests(unittest.IsolatedAsyncioTestCase):
+    """Sixty calls wait for one thread. The clock advances only in attempts and pauses."""
+
+    def setUp(self) -> None:
+        self.holdfast = Holdfast("a.invalid", "hfk_x", timeout=10)
+        self.now = 1000.0
+        self.all_queued = threading.Event()
+        thread = ThreadPoolExecutor(1)
+        self.addCleanup(thread.shutdown)
+        thread.submit(self.all_queued.wait)
+        fake_time = mock.Mock(monotonic=lambda: self.now, sleep=self.sleep)
+        patches = [mock.patch(f"holdfast_client.{module}.time", fake_time) for module in TIMED_MODULES]
+        for patch in [*patches, mock.patch.multiple(aio, _threads=lambda: thread, found=lambda answer, token: None)]:
+            patch.start()
+            self.addCleanup(patch.stop)
+
+    def sleep(self, seconds: float) -> None:
+        self.now += seconds
+
+    async def failures(self, call: Callable[[], Awaitable[Any]], latency: Callable[[], float]) -> int:
+        """Returns how many of the calls fail if the node needs ``latency()`` seconds for a response."""
+
+        def exchange(request: Any, patience: Any) -> Answer:
+            needed, allowed = latency(), patience.step()
+            self.sleep(min(needed, allowed))
+            if needed > allowed:
+                raise socket.timeout
+            return Answer(200, {"Holdfast-Index": "aaaaaaaaaaaaaaaa.7"}, b'{"deleted": 0}')
+
+        with mock.patch.object(Node, "exchange", side_effect=exchange):
+            calls = asyncio.gather(*(call() for _ in range(60)), return_exceptions=True)
+            await asyncio.sleep(0)
+            self.all_queued.set()
+            errors = [result for result in await calls if isinstance(result, Exception)]
+        self.assertLessEqual({type(error) for error in errors}, {UnavailableError})
+        return len(errors)
+
+    def read(self) -> Awaitable[Any]:
+        return aio.read_session(self.holdfast, "hfs_x", {})
+
+    def write(self) -> Awaitable[Any]:
+        return aio.AsyncHoldfast(self.holdfast).items("shop").delete_owned("ada")
+
+    async def test_reads_end_in_time_during_an_outage(self) -> None:
+        self.assertEqual(await self.failures(self.read, lambda: math.inf), 60)
+        self.assertLess(self.now, 1011)
+
+    async def test_writes_end_in_time_during_an_outage(self) -> None:
+        self.assertEqual(await self.failures(self.write, lambda: math.inf), 60)
+        self.assertLess(self.now, 1011)
+
+    async def test_a_long_queue_fails_nothing_while_the_node_responds(self) -> None:
+        self.assertEqual(await self.failures(self.write, lambda: 2), 0)
+
+    async def test_a_late_call_notices_the_recovery(self) -> None:
+        aio._threads().submit(self.sleep, 9.99)
+        self.assertEqual(await self.failures(self.write, lambda: 0.2), 0)

@@ -9,6 +9,7 @@ import re
 import socket
 import threading
 import time
+from contextvars import ContextVar
 from functools import partial
 from itertools import chain, repeat
 from typing import Dict, Optional, Set
@@ -42,6 +43,9 @@ SLOW_ROUTES = re.compile(
 )
 # The requests that wait their turn on a busy node. Logouts and rotations don't.
 SAVES = re.compile(r"PATCH /api/|PUT /api/items/|POST /api/.*/(create|increment)/(\?|$)")
+
+# When the current call began to wait for its thread, on the monotonic clock. Only the client for asyncio sets it.
+QUEUED: "ContextVar[float]" = ContextVar("queued", default=math.inf)
 
 logger = logging.getLogger(__name__.partition(".")[0])  # named after the package that is installed
 
@@ -108,8 +112,19 @@ class Transport:
             addresses = ", ".join(node.address for node in self.nodes)
             logger.warning("no response from %s for a second: is this the address, and is a node running?", addresses)
 
+    def _time_left(self, limit: float) -> float:
+        """Subtracts the wait for a thread from ``limit``, or the queue would grow throughout an outage.
+
+        Only the time since the last response counts, so a long queue fails no call while the cluster works. A late call
+        still gets enough time to notice a recovery.
+        """
+        waited = max(0, time.monotonic() - max(QUEUED.get(), self._answered))
+        if waited > self.timeout:
+            raise UnavailableError("timeout", "no node responded while the call waited for a thread")
+        return max(limit - waited, min(limit, SLOW_ANSWER))
+
     def _call(self, request: Request, limit: float) -> Answer:
-        deadline = time.monotonic() + min(limit, self.timeout)
+        deadline = time.monotonic() + self._time_left(min(limit, self.timeout))
         while True:
             node, began = self.next(), time.monotonic()
             answer = None
