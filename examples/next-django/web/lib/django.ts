@@ -7,7 +7,8 @@ export async function fetchDjango(path: `/${string}`, init: RequestInit): Promis
   const sent = new Headers(init.headers);
   sent.set("X-Forwarded-Proto", (await headers()).get("X-Forwarded-Proto") ?? "http");
   sent.set("X-Forwarded-Host", new URL(process.env.SHOP_URL!).host); // for Django's links
-  return fetch(process.env.DJANGO_URL + path, { ...init, headers: sent, cache: "no-store", redirect: "manual" });
+  const signal = init.signal ?? AbortSignal.timeout(30_000); // or a stuck Django would fill this process's memory
+  return fetch(process.env.DJANGO_URL + path, { ...init, signal, headers: sent, cache: "no-store", redirect: "manual" });
 }
 
 /** Calls Django's API from the server, as the current user. */
