@@ -65,7 +65,7 @@ test("an event that arrives between a heartbeat and the next read is sent", asyn
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   async function* late(): AsyncGenerator<OwnEvent> {
-    yield await new Promise<OwnEvent>((resolve) => setTimeout(resolve, 16_000, { id: "7", type: "updated" }));
+    yield await new Promise<OwnEvent>((resolve) => setTimeout(resolve, 16_000, { id: "7", type: "updated" } as OwnEvent));
   }
   const reader = eventStream(late(), () => {}).body!.getReader();
   const read = async (): Promise<string> => new TextDecoder().decode((await reader.read()).value);
