@@ -187,3 +187,25 @@ func TestCheck_FinishesWhenNodeHangs(t *testing.T) {
 		t.Error(code, line)
 	}
 }
+
+func TestCheck_SaysWhenNodesWereLeftOut(t *testing.T) {
+	const three = "holdfast_cluster_members 3\n"
+	follower := testkit.Pages{Metrics: three, Status: statusWith(wellMember)}
+	for _, c := range []struct {
+		name, key string
+		nodes     []http.Handler
+		leftOut   bool
+	}{
+		{"one follower", "", []http.Handler{follower}, true},
+		{"two followers", "", []http.Handler{follower, follower}, true},
+		{"a leader whose metrics are at another port", "", []http.Handler{testkit.Pages{Leads: true}}, true},
+		{"all nodes", "", []http.Handler{follower, follower, follower}, false},
+		{"the leader", "", []http.Handler{testkit.Pages{Leads: true, Metrics: wellMetrics + three}}, false},
+		{"a follower and a key", "hfo_secret", []http.Handler{follower}, false},
+	} {
+		code, line := plugin(t, c.key, nil, c.nodes...)
+		if code != 0 || strings.Contains(line, "not checked: list all in --addr") != c.leftOut {
+			t.Errorf("%s: exit code %d, %s", c.name, code, line)
+		}
+	}
+}

@@ -11,7 +11,7 @@ import (
 var examples = map[string]string{
 	"audit":                       "--since 30d --action key.",
 	"bench":                       "--profile get --clients 4 --preload 100 --duration 2s",
-	"check":                       "--addr n1:8080",
+	"check":                       "--addr n1:8080,n2:8080,n3:8080",
 	"cleanup":                     "",
 	"cluster demote":              "n3 --dry-run",
 	"cluster drain":               "n3 --dry-run",

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 
 // Metrics that `holdfast check` and `doctor` read. Without a key, they know nothing else.
 const (
+	seriesMembers         = "holdfast_cluster_members"
 	seriesTolerance       = "holdfast_cluster_failure_tolerance"
 	seriesLag             = "holdfast_cluster_member_lag_entries"
 	seriesFresh           = "holdfast_cluster_freshness_age_seconds"
@@ -76,6 +78,11 @@ func (l *limits) judge(nodes []probed, status *clusterstatus.Status, now time.Ti
 		add(health.Bad, "nodes", "%s", strings.Join(unhealthy, ", "))
 	default:
 		add(level, "nodes", "%s", strings.Join(unhealthy, ", "))
+	}
+	// Only the status and the leader's metrics cover the whole cluster. Without metrics, the number of members is unknown too.
+	hasAskedAll := slices.ContainsFunc(nodes, func(n probed) bool { return n.metric(seriesMembers) <= float64(len(nodes)) })
+	if f[tolerance].who == "" && !hasAskedAll {
+		add(health.OK, "nodes", "other nodes were not checked: list all in --addr, or set an operator key")
 	}
 	if leader != "" {
 		add(health.OK, "leader", "%s is the leader", leader)

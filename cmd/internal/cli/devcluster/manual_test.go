@@ -30,7 +30,8 @@ func TestManual_OperatorCommandsSucceed(t *testing.T) {
 	s := newStage(t)
 	drillPort := freeDevPort(t, 3)
 	local := strings.NewReplacer(
-		"n1:8080", loopback(s.port+1), "9080", fmt.Sprint(drillPort), "9081", fmt.Sprint(drillPort+1),
+		"n1:8080", loopback(s.port+1), "n2:8080", loopback(s.port+2), "n3:8080", loopback(s.port+3),
+		"9080", fmt.Sprint(drillPort), "9081", fmt.Sprint(drillPort+1),
 		"/etc/holdfast", ".holdfast-dev", "0600 cluster.key", "0600 .holdfast-dev/cluster.key",
 		"restore holdfast.archive", "restore --yes holdfast.archive", // on a terminal, the command asks
 		"revoke-all ", "revoke-all --yes ", "erase-user ", "erase-user --yes ",
