@@ -28,7 +28,13 @@ spec:
           containers:
             - name: upload
               image: rclone/rclone:1
-              command: [sh, -c, 'rclone moveto /backup/backup.age "${BACKUP_TO:?}/$(date -u +%Y%m%dT%H%M%SZ).archive.age"']
+              command:
+                - sh
+                - -c
+                - |
+                  # rclone would take any other target for a folder in this pod, and report success.
+                  echo "$BACKUP_TO" | grep -Eq "^(/|[^/]*:)" || { echo "BACKUP_TO must be an rclone remote, such as :s3:BUCKET, or an absolute path" >&2; exit 2; }
+                  rclone moveto /backup/backup.age "$BACKUP_TO/$(date -u +%Y%m%dT%H%M%SZ).archive.age"
               envFrom: *settings
               volumeMounts: *mounts
               securityContext: *restricted
