@@ -17,6 +17,7 @@ from unittest import mock
 
 from holdfast_client import Holdfast, UnavailableError, aio
 from holdfast_client.client.node import Answer, Node
+from holdfast_client.client.transport import Transport
 
 Case = Dict[str, Any]
 CASES: List[Case] = json.loads((Path(__file__).parents[2] / "testdata/retries.json").read_text())["cases"]
@@ -157,10 +158,9 @@ class RetryTests(unittest.IsolatedAsyncioTestCase):
 
 
 class QueueTests(unittest.IsolatedAsyncioTestCase):
-    """Sixty calls wait for one thread. The clock advances only in attempts and pauses."""
+    """Sixty calls of as many clients wait for one thread. The clock advances only in attempts and pauses."""
 
     def setUp(self) -> None:
-        self.holdfast = Holdfast("a.invalid", "hfk_x", timeout=10)
         self.now = 1000.0
         self.all_queued = threading.Event()
         thread = ThreadPoolExecutor(1)
@@ -168,6 +168,7 @@ class QueueTests(unittest.IsolatedAsyncioTestCase):
         thread.submit(self.all_queued.wait)
         fake_time = mock.Mock(monotonic=lambda: self.now, sleep=self.sleep)
         patches = [mock.patch(f"holdfast_client.{module}.time", fake_time) for module in TIMED_MODULES]
+        patches.append(mock.patch.object(Transport, "_last_response", 0))
         for patch in [*patches, mock.patch.multiple(aio, _threads=lambda: thread, found=lambda answer, token: None)]:
             patch.start()
             self.addCleanup(patch.stop)
@@ -194,10 +195,10 @@ class QueueTests(unittest.IsolatedAsyncioTestCase):
         return len(errors)
 
     def read(self) -> Awaitable[Any]:
-        return aio.read_session(self.holdfast, "hfs_x", {})
+        return aio.read_session(Holdfast("a.invalid", "hfk_x"), "hfs_x", {})
 
     def write(self) -> Awaitable[Any]:
-        return aio.AsyncHoldfast(self.holdfast).items("shop").delete_owned("ada")
+        return aio.AsyncHoldfast(Holdfast("a.invalid", "hfk_x")).items("shop").delete_owned("ada")
 
     async def test_reads_end_in_time_during_an_outage(self) -> None:
         self.assertEqual(await self.failures(self.read, lambda: math.inf), 60)

@@ -74,6 +74,8 @@ class Transport:
     them: an idle process sends nothing. A slow node may well be ready, so it becomes the last choice for a while.
     """
 
+    _last_response = 0.0  # like _answered, for all transports: the clients for asyncio share their threads
+
     def __init__(self, addresses, timeout, attempt_timeout, tls) -> None:
         addresses = list(dict.fromkeys(parse_address(address) for address in addresses))
         home = random.randrange(len(addresses))
@@ -118,7 +120,7 @@ class Transport:
         Only the time since the last response counts, so a long queue fails no call while the cluster works. A late call
         still gets enough time to notice a recovery.
         """
-        waited = max(0, time.monotonic() - max(QUEUED.get(), self._answered))
+        waited = max(0, time.monotonic() - max(QUEUED.get(), Transport._last_response))
         if waited > self.timeout:
             raise UnavailableError("timeout", "no node responded while the call waited for a thread")
         return max(limit - waited, min(limit, SLOW_ANSWER))
@@ -221,7 +223,8 @@ class Transport:
     def answered(self, node: Node) -> None:
         """Marks a node as working."""
         node.failed = 0.0
-        self._answered, self._is_silent = time.monotonic(), False
+        self._answered = Transport._last_response = time.monotonic()
+        self._is_silent = False
 
     def timed(self, node: Node, began: float) -> None:
         """Records a slow attempt that has just ended. Attempts that overlap count as one."""
