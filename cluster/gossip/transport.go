@@ -28,6 +28,7 @@ type transport struct {
 	cancel  context.CancelFunc
 	tasks   sync.WaitGroup
 	streams chan net.Conn
+	packets chan *memberlist.Packet
 	once    sync.Once
 	closing error
 
@@ -44,8 +45,10 @@ func newTransport(bind netip.AddrPort, logger *log.Logger) (*transport, error) {
 		return nil, err
 	}
 	t := &transport{NetTransport: inner, streams: make(chan net.Conn), open: make(map[*stream]struct{})}
+	t.packets = make(chan *memberlist.Packet)
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.tasks.Go(t.forward)
+	t.tasks.Go(t.forwardPackets)
 	return t, nil
 }
 
@@ -96,7 +99,7 @@ func (t *transport) forward() {
 // more than maxStreams streams, it closes the oldest one. It returns nil if the transport
 // is closed.
 func (t *transport) adopt(conn net.Conn, inbound bool) *stream {
-	s := &stream{Conn: conn, transport: t}
+	s := &stream{Conn: conn, transport: t, prefix: encryptedHeader}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.closed {
@@ -107,6 +110,7 @@ func (t *transport) adopt(conn net.Conn, inbound bool) *stream {
 	if !inbound {
 		return s
 	}
+	s.prefix = labelHeader + encryptedHeader
 	if len(t.inbound) == maxStreams {
 		_ = t.inbound[0].Conn.Close()
 		t.inbound = slices.Delete(t.inbound, 0, 1)
@@ -167,7 +171,7 @@ type listTransport struct {
 
 func (t listTransport) PacketCh() <-chan *memberlist.Packet {
 	<-t.created
-	return t.transport.PacketCh()
+	return t.packets
 }
 
 func (t listTransport) StreamCh() <-chan net.Conn {
@@ -180,6 +184,8 @@ func (listTransport) Shutdown() error { return nil }
 type stream struct {
 	net.Conn
 	transport *transport
+	prefix    string // how the other node's message must begin
+	head      []byte // the bytes read so far, up to the message's version
 }
 
 func (s *stream) Close() error {
