@@ -494,5 +494,6 @@ func emptied(t *testing.T, table *storage.Table) *machine.Machine {
 	table.Write(&all)
 	table.Advance(1, 1)
 	m := must.Get(machine.Open(table))(t)
+	WatchRejections(t, m)
 	return m
 }

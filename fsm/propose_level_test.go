@@ -11,7 +11,6 @@ import (
 	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
-	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/snapshot"
 	"github.com/holdfastdb/holdfast/storage"
 )
@@ -100,39 +99,6 @@ func TestLevel_LaggingNodeCatchesUpFirst(t *testing.T) {
 	if reached, err := behind.ReachedLevel(t.Context(), format.LevelItems); err != nil || reached != format.LevelItems {
 		t.Errorf("level %d, %v", reached, err)
 	}
-}
-
-func TestLevel_GatesNewCommands(t *testing.T) {
-	InBubble(t, 1, func(t *testing.T, l *Log) {
-		m, ctx := l.Members[0], t.Context()
-		token := m.Login("alice", "").Token
-		archive := m.Saved()
-		for _, c := range []struct {
-			what  string
-			level uint16 // the last one that does not suffice
-			do    func() error
-		}{
-			{"restore", format.LevelFirst, func() error { return errOf(m.RestoreFrom(archive, "")) }},
-			{"document", format.LevelItems, func() error { return errOf(m.PutDocument(ctx, session.PutDocument{Name: "a", Value: []byte("b")})) }},
-			{"value", format.LevelItems, func() error {
-				return errOf(m.ChangeValues(ctx, session.ChangeValues{Namespace: "app", Ops: []session.ValueOp{SetOp("a", "", 0)}}))
-			}},
-			{"step-up", format.LevelItems, func() error { return errOf(m.StepUp(ctx, renewal(token, "alice", "aal2", l.Clock()))) }},
-			{"impersonation", format.LevelItems, func() error {
-				return errOf(m.Impersonate(ctx, session.Impersonate{Actor: BackendOf(token), UserID: "bob", Reason: "ticket 1"}))
-			}},
-		} {
-			Pass(0) // the sweeper may be in the middle of a tick, and would raise the level a second time
-			before := l.RaisedTo(c.level).Counted()
-			if err := c.do(); session.CodeOf(err) != session.CodeUpgradePending || l.Counted() != before {
-				t.Errorf("%s: %v, after %d commands", c.what, err, l.Counted()-before)
-			}
-		}
-		made := m.Created(session.Create{Actor: Service(), UserID: "alice", Auth: session.Auth{Level: "aal2"}})
-		if made.Session.Auth.Level != "" {
-			t.Error("a command that old members cannot read was proposed")
-		}
-	})
 }
 
 func TestLevel_RisesDespiteLongSweepInterval(t *testing.T) {

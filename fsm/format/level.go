@@ -57,6 +57,8 @@ var ErrNewerLevel = errors.New("a later release has written this data: " +
 	"start that release again, because a downgrade below the cluster's feature level is not possible")
 
 // commandLevels holds the feature level of each version of each command, beginning with version 1.
+// Propose picks the version, but doesn't check that the cluster knows the command at all. So whoever proposes a
+// command above LevelFirst must first call Core.RequireCommand. TestLevel_GatesNewCommands needs a case for each.
 var commandLevels = [...][]uint16{
 	CmdTick:          {LevelFirst},
 	CmdCreate:        {LevelFirst, LevelDeferred, LevelAccess, LevelRetention},

@@ -277,6 +277,7 @@ func (m *Member) Open() {
 	m.Log.T.Helper()
 	m.Table = must.Get(storage.Open(m.Path, Quiet()))(m.Log.T)
 	m.Machine = must.Get(machine.Open(m.Table))(m.Log.T)
+	WatchRejections(m.Log.T, m.Machine)
 	for _, lower := range m.Log.lowered {
 		lower(&m.Machine.Limits)
 	}

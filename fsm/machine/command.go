@@ -33,7 +33,25 @@ func (e *entry) apply(command []byte) format.Reply {
 	return p
 }
 
-// handlers holds the functions that execute each command. A command has one function for
+// runHandler calls a command's handler. In tests, it also checks that a rejection has changed nothing.
+func (e *entry) runHandler(env *format.Envelope, run func(*entry, *format.Envelope) format.Reply) format.Reply {
+	if e.m.OnWritingRejection == nil {
+		return run(e, env)
+	}
+	hash, meta := e.hash, *e.meta
+	e.hasCaughtUp = false
+	p := run(e, env)
+	if p.Code != format.CodeOK && !e.hasCaughtUp && (e.hash != hash || *e.meta != meta) {
+		e.m.OnWritingRejection(env.Type, p.Code)
+	}
+	return p
+}
+
+// noteCatchUp tells runHandler whether a read has changed the state since it had the given hash.
+func (e *entry) noteCatchUp(hash uint64) { e.hasCaughtUp = e.hasCaughtUp || e.hash != hash }
+
+// handlers holds the functions that execute each command. A rejection rolls nothing back, so each
+// must finish its checks before it writes. A command has one function for
 // each of its versions, beginning with version 1. A version that only adds fields has the function of
 // the previous one.
 var handlers = [...][]func(*entry, *format.Envelope) format.Reply{

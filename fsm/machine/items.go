@@ -24,6 +24,7 @@ type storedItem struct {
 
 // item reads an item, and applies pending bulk changes to it. The item may have expired, unless it's linked to a session.
 func (e *entry) item(name string) *storedItem {
+	defer e.noteCatchUp(e.hash)
 	h := e.rawItem(name)
 	if h.raw != nil && e.m.ops.Any() {
 		of, _ := format.ParseItemName(format.ItemKey(name))

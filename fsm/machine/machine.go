@@ -17,6 +17,14 @@
 //     the staff member's session is removed.
 //   - The expiry index holds each session exactly once, under its expiry or an earlier time.
 //   - An impossible state panics, because a stopped node is better than diverging nodes.
+//   - A rejection rolls nothing back, so a handler must finish its checks before it writes.
+//
+// A rejected command may change the state in only these ways, which fsmtest.WatchRejections checks:
+//
+//   - Reading a session or an item completes what was decided earlier: a pending bulk change, or the
+//     expiry of a linked item.
+//   - A login at the session limit removes the user's ended sessions, so that its next attempt gets further.
+//   - runOnce stores the outcome, and deletes an expired Idempotency-Key.
 //
 // # Items
 //
@@ -53,6 +61,8 @@ type Machine struct {
 	// Limits has the same values on all nodes of a cluster, or their states diverge. Only tests
 	// change it, before the first entry.
 	Limits Limits
+	// OnWritingRejection is called if a handler has changed the state and then rejected its command. Only tests set it.
+	OnWritingRejection func(format.CommandType, format.Code)
 
 	// Only the goroutine that applies the log uses these fields.
 	logTable     logTable
@@ -242,6 +252,7 @@ type entry struct {
 	orphans       []orphan        // sessions that endImpersonations must end
 	actingKey     string          // name of the API key that causes the current events
 	valueWork     int             // how much work for values and large items the entry may still do
+	hasCaughtUp   bool            // whether a read of the current command has completed an earlier change
 	valueCounts   map[string]*valueCount
 	changedKeys   *session.StoredKeys // nil unless the entry has changed keys
 

@@ -34,7 +34,7 @@ const (
 func (e *entry) runOnce(env *format.Envelope, run func(*entry, *format.Envelope) format.Reply) format.Reply {
 	request := env.Request
 	if request == nil {
-		return run(e, env) // a repetition of this command does no harm
+		return e.runHandler(env, run) // a repetition of this command does no harm
 	}
 	if request.Sequence < request.Lowest || request.Lowest == 0 {
 		panic(fmt.Sprintf("fsm: entry %d: request %d is below its own lowest, %d", e.index, request.Sequence, request.Lowest))
@@ -122,7 +122,7 @@ const recreateWindow = time.Minute
 // before, it returns the outcome of that command instead.
 func (e *entry) runOncePerKey(env *format.Envelope, run func(*entry, *format.Envelope) format.Reply) format.Reply {
 	if env.Idem == nil || env.Type == format.CmdLogout { // a repeated logout token is recognized by its own id
-		return run(e, env)
+		return e.runHandler(env, run)
 	}
 	key := format.IdempotencyKey(env.Idem.Scope)
 	raw, used := e.get(key)
@@ -138,7 +138,7 @@ func (e *entry) runOncePerKey(env *format.Envelope, run func(*entry, *format.Env
 		// The key has expired, but no sweep has deleted it yet.
 		e.forget(env.Idem.Scope, raw, &first)
 	}
-	p := run(e, env)
+	p := e.runHandler(env, run)
 	if p.Code != format.CodeOK {
 		return p
 	}

@@ -19,6 +19,7 @@ func (e *entry) session(id session.ID) (format.SessionRecord, bool) {
 	if !ok || !e.m.ops.Any() {
 		return h, ok
 	}
+	defer e.noteCatchUp(e.hash)
 	if h, ok = e.applyPending(h); ok && h.Impersonated() && e.endedWithStaff(&h) {
 		return format.SessionRecord{}, false
 	}
