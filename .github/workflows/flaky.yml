@@ -18,7 +18,8 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: stable # what a newcomer installs; the other workflows use the oldest supported release
+          check-latest: true
       - run: make flaky ROUNDS=6
       - name: Repeat the cheap tests that run in fake time
         if: ${{ !cancelled() }}
