@@ -9,7 +9,7 @@ import (
 	"github.com/felixge/httpsnoop"
 )
 
-// serveUncached calls next, and keeps caches from giving its response to another visitor. It adds the headers just before
+// serveUncached calls next, and tells caches that its response varies with the cookie. It adds the headers just before
 // they are written, because next or its middleware may replace them.
 func (s *Sessions) serveUncached(next http.Handler, w http.ResponseWriter, r *http.Request, v *requestState) {
 	begin := func() {

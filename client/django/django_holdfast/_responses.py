@@ -20,7 +20,7 @@ logger = logging.getLogger("django_holdfast")
 
 
 def finish(request: HttpRequest, response: HttpResponse) -> None:
-    """Sets the cookies of both sessions, and the headers that keep them out of caches."""
+    """Sets the cookies of both sessions, and the headers that tell caches about them."""
     _decide_key(request, response)
     if response.status_code >= 500:
         withhold_login(request)

@@ -378,7 +378,7 @@ class Session:
         return self.add_headers([])
 
     def add_headers(self, headers: Iterable[Tuple[str, str]]) -> List[Tuple[str, str]]:
-        """Returns the headers of a response with the session's cookies. Caches must not give it to other users."""
+        """Returns the headers of a response with the session's cookies, and with ``Vary: Cookie`` for caches."""
         result = list(headers)
         for name, element in [("Vary", "Cookie"), *([("Cache-Control", cookies.NOT_CACHED)] if self._cookies else [])]:
             lines = [value for each, value in result if each.lower() == name.lower()]

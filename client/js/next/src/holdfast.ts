@@ -97,8 +97,8 @@ export interface NextHoldfast<Data extends object = AnyData> {
   signOutDevice(id: string): Promise<boolean>;
   /**
    * Wraps a route handler that uses the session: `export const POST = withSession(handler)`. It rejects writes from other
-   * origins, turns errors of the functions above into responses such as 401 and 503, and keeps caches from giving the
-   * response to other visitors. Pages and actions need no wrapper.
+   * origins, turns errors of the functions above into responses such as 401 and 503, and adds `private` to `Cache-Control`,
+   * unless the handler has set `public`, `s-maxage`, `private`, or `no-store`. Pages and actions need no wrapper.
    *
    * **It lets logged-out visitors in.** To require a login, the handler must check the `user_id` that `auth` returns.
    */

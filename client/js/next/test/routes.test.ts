@@ -163,3 +163,18 @@ test("a stream that broke goes on behind its last event", async () => {
   expect((await second.read()).value).toContain('"version":3');
   await second.cancel();
 });
+
+test.for([
+  [undefined, "private"],
+  ["max-age=60", "max-age=60, private"],
+  ["no-cache", "no-cache, private"],
+  ['private="X-Name"', 'private="X-Name", private'],
+  ["max-age=60, Public", "max-age=60, Public"],
+  ["s-maxage=60", "s-maxage=60"],
+  ["private, max-age=60", "private, max-age=60"],
+  ["no-store", "no-store"],
+])("withSession turns Cache-Control: %s into %s", async ([set, sent]) => {
+  const { withSession } = createHoldfast({ client: twin });
+  const { headers } = await browser.fetch(withSession(() => new Response("", { headers: set ? { "Cache-Control": set } : {} })));
+  expect([headers.get("Cache-Control"), headers.get("Vary")]).toEqual([`${sent}, no-cache="Set-Cookie"`, "Cookie"]);
+});

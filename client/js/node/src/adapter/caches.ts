@@ -1,6 +1,6 @@
 import type { ServerResponse } from "node:http";
 
-/** Keeps caches from giving a response to another visitor, if it depends on the session or sets its cookies. */
+/** Tells caches that a response depends on the session, or sets its cookies. A cache that ignores `Vary` may still share it. */
 export function keepPrivate(head: Headers | ServerResponse, setsCookies: boolean): void {
   merge(head, "Vary", "Cookie");
   if (setsCookies) {
