@@ -90,7 +90,7 @@ class SessionService:
         session, the result has a new token. A public id is rejected, because it does not prove who the client is.
         """
         if request is not None:
-            state_of(request).has_used_token = True  # keeps caches from sharing the response
+            state_of(request).has_used_token = True  # the response then varies with the token
         if setting("IMPORTED_COOKIE") and token and not TOKEN.fullmatch(token):
             try:
                 token = imported.exchange(token, begin_imported, SessionService.invalidate_session)
@@ -201,7 +201,7 @@ class SessionService:
         """
         # A logout during an impersonation ends only that, even if the request has fallen back to the staff member.
         if request is not None and cookies.acting(request):
-            if browser.session_of(request) == session and browser.has_fallen_back(request):
+            if _is_own(session, request) and browser.has_fallen_back(request):
                 session = cookies.acting(request)
                 browser.take_away(request)
         if session is None and request is not None:
@@ -212,7 +212,7 @@ class SessionService:
             ended = False
         # Delete the cookie only now. If the session could not be ended, the user must not seem logged out while the
         # token still works.
-        if request is not None and browser.session_of(request) in (None, session):
+        if request is not None and (browser.session_of(request) is None or _is_own(session, request)):
             end_others(browser.plain(request))
             browser.take_away(request)
         return ended
@@ -280,6 +280,16 @@ class SessionService:
             if error.code != "forbidden":
                 raise
             return None
+
+
+def _is_own(session: Optional[AnySession], request: HttpRequest) -> bool:
+    """Reports whether an object, a token, or an id names the request's session."""
+    own = browser.session_of(request)
+    if own is None or not isinstance(session, str):
+        return bool(own == session)
+    if TOKEN.fullmatch(pasted_key(session)):  # its id isn't enough, because a wrong secret ends nothing
+        return pasted_key(session) in (own.token, browser.token_of(request)[0])  # they differ after a rotation
+    return pasted_id(session) == own.id
 
 
 def is_barred(session: UserSession, *, needs_user: bool = False) -> bool:

@@ -131,6 +131,28 @@ class ImpersonationTests(SharedTestCase):
             response = self.send("POST")
         self.assertEqual((response.status_code, cookies_set(response)), (503, {}))
 
+    def log_out_by(self, method: str, name: Any) -> dict[str, str]:
+        """Ends the session that ``name`` returns for the request's session. Returns the response's cookies."""
+        return cookies_set(self.run_view(method, lambda r: SessionService.invalidate_session(name(r.user_session), request=r)))
+
+    def test_a_logout_by_token_or_id_spares_the_staff_member(self) -> None:
+        SessionService.invalidate_session(self.acting)
+        for name in (lambda own: own.token, lambda own: own.id):
+            self.assertEqual(self.log_out_by("GET", name), {"holdfast-acting": ""})
+            self.assertTrue(is_live(self.own))
+
+    def test_a_logout_by_token_or_id_deletes_only_its_own_cookie(self) -> None:
+        for name, ends in (
+            (lambda own: own.token, True),
+            (lambda own: own.id.upper(), True),
+            (lambda own: frontend_login(own.user_id).token, False),
+            (lambda own: frontend_login(own.user_id).id, False),
+            (lambda own: f"hfs_{own.id}.{'A' * 43}", False),
+        ):
+            own = frontend_login(self.ada.pk)
+            self.cookies = f"holdfast={own.token}"
+            self.assertEqual((self.log_out_by("POST", name), is_live(own)), ({"holdfast": ""} if ends else {}, not ends))
+
     def test_a_logout_ends_only_the_impersonation(self) -> None:
         def log_out(request: HttpRequest) -> None:
             SessionService.invalidate_session(request.user_session, request=request)
