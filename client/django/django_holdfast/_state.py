@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from .client import UnavailableError
+    from .client import HoldfastError
     from .models import UserSession
 
 
@@ -15,7 +15,7 @@ class RequestState:
     """The state of one request, which also exists without Holdfast's middleware."""
 
     arrived: float | None = None  # when the middleware saw the request, by ``time.monotonic``; None without it
-    outage: UnavailableError | None = None  # raised by another middleware
+    outage: HoldfastError | None = None  # raised by another middleware
 
     # The token that the request has sent.
     found: tuple[UserSession | None, Exception | None] | None = None  # read early for an asynchronous view

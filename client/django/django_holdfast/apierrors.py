@@ -8,8 +8,8 @@ from typing import Any
 
 from django.conf import settings
 
-from .client import Holdfast, HoldfastError, SessionInvalidError, UnavailableError
-from .client.errors import also, is_rejection
+from .client import Holdfast, HoldfastError, SessionInvalidError
+from .client.errors import also, is_outage, is_rejection
 from .client.node import Answer
 
 
@@ -19,7 +19,7 @@ def api_error(error: HoldfastError) -> Exception:
         return error
     from rest_framework.exceptions import APIException, ErrorDetail  # REST framework is optional
 
-    if isinstance(error, UnavailableError):
+    if is_outage(error):
         detail = ErrorDetail("The session store is unavailable. Try again.", error.code)
         return also(error, APIException, status_code=503, detail=detail, wait=error.retry_after or 1)
     detail = ErrorDetail(error.detail, error.code)

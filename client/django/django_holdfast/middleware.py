@@ -19,7 +19,7 @@ from django.http import HttpRequest, HttpResponse
 from . import _responses, browser, ending
 from ._state import state_of
 from .client import HoldfastError, ImpersonatedError, SessionInvalidError, UnavailableError, reports
-from .client.errors import is_rejection
+from .client.errors import is_outage, is_rejection
 from .conf import setting
 from .models import UserSession
 from .requirements import IMPERSONATED, Refusal, respond
@@ -91,9 +91,9 @@ HttpRequest.user_session = LazyUserSession()
 
 @receiver(got_request_exception)
 def _note_outage(request: Optional[HttpRequest] = None, **_: Any) -> None:
-    """Notes an UnavailableError of another middleware. Django calls ``process_exception`` only for errors of views."""
+    """Notes an outage that another middleware has met. Django calls ``process_exception`` only for errors of views."""
     error = sys.exc_info()[1]
-    if isinstance(error, UnavailableError) and request is not None and state_of(request).arrived is not None:
+    if is_outage(error) and request is not None and state_of(request).arrived is not None:
         # Django's error page may use the session. This empty one is never saved.
         state_of(request).outage, request.session = error, type(request.session)()
 
@@ -105,8 +105,8 @@ class SessionMiddleware(middleware.SessionMiddleware):
     ``Authorization: Session hfs_…`` or in the cookie. It is None if there is no token, or if the session has ended. The
     session is read on first use. Only then does the response have the header ``Vary: Cookie``.
 
-    While no node can answer, requests that need a session get status 503. Browsers keep their cookies, so nobody is
-    logged out.
+    While no node can answer, requests that need a session get status 503. So do those that change one while the nodes'
+    disks are nearly full. Browsers keep their cookies, so nobody is logged out.
     """
 
     def process_request(self, request):
@@ -128,7 +128,7 @@ class SessionMiddleware(middleware.SessionMiddleware):
             state.has_used_token = was_used  # the view may be public
 
     def process_exception(self, request, exception):
-        if isinstance(exception, UnavailableError):
+        if is_outage(exception):
             return unavailable(exception)
         if isinstance(exception, SessionInvalidError):  # the session has ended during the request
             response = HttpResponse("The session has ended. Log in again.", status=401, content_type="text/plain")
@@ -143,20 +143,21 @@ class SessionMiddleware(middleware.SessionMiddleware):
 
     def process_response(self, request, response):
         # With SESSION_SAVE_EVERY_REQUEST, Django also saves unchanged sessions, to extend them. If this fails because
-        # no node can answer or the session has ended, ignore the error. If another request has changed the session's
+        # of an outage or because the session has ended, ignore the error. If another request has changed the session's
         # key, set no cookie. An error response still gets a rotated token, because the old token no longer works.
+        was_used = getattr(getattr(request, "session", None), "accessed", True)  # the save sets it too
         try:
             outage = state_of(request).outage
             response = unavailable(outage) if outage else super().process_response(request, response)
-        except UnavailableError as error:
-            if request.session.modified or getattr(request.session, "_has_changed", False):
-                response = unavailable(error)
+        except HoldfastError as error:
+            if error.code == "session_limit":
+                response = self.process_exception(request, error)
+            elif not is_outage(error):
+                raise
+            elif request.session.modified or getattr(request.session, "_has_changed", was_used):
+                response = unavailable(error)  # other engines can't tell whether a nested value has changed
             else:
                 logger.warning("a session was not extended: %s", error)
-        except HoldfastError as error:
-            if error.code != "session_limit":
-                raise
-            response = self.process_exception(request, error)
         except SessionInterrupted as error:
             if not getattr(request.session, "renewed", False) and _may_have_changed(request.session):
                 if not state_of(request).changes_cookie:

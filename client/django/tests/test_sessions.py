@@ -5,6 +5,7 @@ import threading
 import unittest
 from contextvars import Context
 from hashlib import sha256
+from itertools import product
 from time import monotonic
 from unittest import mock
 
@@ -12,17 +13,21 @@ from asgiref.sync import sync_to_async
 from django.conf import settings
 from django.contrib.auth import SESSION_KEY
 from django.contrib.sessions.backends.base import UpdateError
+from django.contrib.sessions.backends.cache import SessionStore as CacheStore
 from django.contrib.sessions.backends.db import SessionStore as DatabaseStore
 from django.contrib.sessions.exceptions import SessionInterrupted
 from django.core.handlers.exception import convert_exception_to_response
 from django.http import HttpRequest, HttpResponse
 from django.test import RequestFactory, SimpleTestCase, TestCase, override_settings
 
+from django_holdfast.apierrors import api_error
 from django_holdfast.client import HoldfastError, Items, UnavailableError
 from django_holdfast.middleware import SessionMiddleware
 from django_holdfast.sessions import RENEWED_TTL, REPLACED, SessionStore, end_sessions, get_items, hashed
 
 from .runner import new_user
+
+DISK_LOW = HoldfastError("disk_low", status=507)
 
 
 def begin(**data):
@@ -342,14 +347,41 @@ class SiteTests(TestCase):
         self.assertEqual((answer.status_code, list(answer.cookies), get.call_count), (503, [], 1))
         self.assertContains(self.client.get("/"), "ada")
 
+    def test_a_low_disk_in_a_view_or_another_middleware_is_a_503(self) -> None:
+        def save(request: HttpRequest) -> None:
+            request.session.create()
+
+        def view(request: HttpRequest) -> HttpResponse:
+            try:
+                save(request)
+            except HoldfastError as error:
+                return site.process_exception(request, error)
+
+        with mock.patch.object(Items, "write", side_effect=DISK_LOW), self.assertLogs("django.request"):
+            for inner in (view, convert_exception_to_response(save)):
+                site = SessionMiddleware(inner)
+                with self.assertLogs("django_holdfast", "ERROR"):
+                    self.assertEqual(site(RequestFactory().get("/")).status_code, 503)
+        with override_settings(REST_FRAMEWORK={"EXCEPTION_HANDLER": "own"}):
+            self.assertEqual((api_error(DISK_LOW).status_code, api_error(DISK_LOW).code), (503, "disk_low"))
+
     @override_settings(SESSION_SAVE_EVERY_REQUEST=True)
-    def test_a_failed_save_is_reported_if_a_nested_value_has_changed(self) -> None:
-        cookie = f"sessionid={begin(cart=[]).session_key}"
-        for added, status in (([], 200), (["book"], 503)):
-            site = SessionMiddleware(lambda request, added=added: HttpResponse(request.session["cart"].extend(added)))
-            with mock.patch.object(SessionStore, "save", side_effect=UnavailableError("unreachable")):
-                with self.assertLogs("django_holdfast"):
-                    self.assertEqual(site(RequestFactory().get("/", HTTP_COOKIE=cookie)).status_code, status)
+    def test_a_failed_save_is_reported_if_a_nested_value_may_have_changed(self) -> None:
+        views = {
+            "public": lambda request: HttpResponse(),
+            "read": lambda request: HttpResponse(request.session["cart"]),
+            "nested": lambda request: HttpResponse(request.session["cart"].append("book")),
+            "changed": lambda request: HttpResponse(request.session.update({"cart": ["book"]})),
+        }
+        for store, failing in ((SessionStore, {"nested", "changed"}), (CacheStore, {"read", "nested", "changed"})):
+            session = store()
+            session["cart"] = []
+            session.save()
+            for error, name in product((UnavailableError("unreachable"), DISK_LOW), views):
+                request = RequestFactory().get("/", HTTP_COOKIE=f"sessionid={session.session_key}")
+                with self.subTest(name, engine=store.__module__, code=error.code), self.settings(SESSION_ENGINE=store.__module__):
+                    with mock.patch.object(store, "save", side_effect=error), self.assertLogs("django_holdfast"):
+                        self.assertEqual(SessionMiddleware(views[name])(request).status_code, 503 if name in failing else 200)
 
     @override_settings(SESSION_SAVE_EVERY_REQUEST=True)
     def test_an_ended_session_is_reported_if_a_nested_value_has_changed(self) -> None:

@@ -6,8 +6,8 @@ from http import HTTPStatus
 from typing import Any, Callable, Dict, List, Mapping, NamedTuple, Optional, Sequence
 from urllib.parse import quote, urlencode, urlsplit
 
-from .client import HoldfastError, ImpersonatedError, SessionInvalidError, UnavailableError
-from .client.errors import is_rejection
+from .client import HoldfastError, ImpersonatedError, SessionInvalidError
+from .client.errors import is_outage, is_rejection
 from .models import UserSession
 from .requirements import IMPERSONATED, Duration, Refusal, Requirement, fresh, level
 
@@ -106,7 +106,7 @@ class LoginCheck:
 def response_to(error: BaseException, request: WebRequest, login_path: Optional[str]) -> Optional[Response]:
     """Logs an error and returns its response, or None if the application must handle it."""
     response = planned_response(error, request, login_path)
-    if isinstance(error, UnavailableError):
+    if is_outage(error):
         logger.error("the session store is unavailable: %s", error)
     elif isinstance(error, CrossOriginError):
         logger.warning("%s", error)
@@ -128,9 +128,9 @@ def own_classes(error: BaseException) -> List[type]:
 def planned_response(error: BaseException, request: WebRequest, login_path: Optional[str]) -> Optional[Response]:
     """Returns the response for an error, or None if the application must handle it.
 
-    While no node can answer, the status is 503. Browsers then keep their cookies, so nobody is logged out.
+    While no node can answer or store a write, the status is 503. Browsers then keep their cookies, so nobody is logged out.
     """
-    if isinstance(error, UnavailableError):
+    if isinstance(error, HoldfastError) and is_outage(error):
         retry = {"Retry-After": str(error.retry_after or 1)}
         return explain(request, 503, error.code, "The session store is unavailable. Try again.", retry)
     if isinstance(error, (LoginRequired, SessionInvalidError)):

@@ -4,13 +4,14 @@ import subprocess
 import sys
 import unittest
 from typing import Any, Callable, Dict, Type, Union
+from unittest import mock
 
 import fastapi
 import flask
 import werkzeug.exceptions
 from fastapi.responses import PlainTextResponse
 
-from holdfast_client import Holdfast, Site, UnavailableError
+from holdfast_client import Holdfast, HoldfastError, Site, UnavailableError
 from holdfast_client.responses import LoginRequired
 
 from . import nodes, shop_fastapi, shop_flask
@@ -44,6 +45,13 @@ class FastAPITests(unittest.TestCase):
         self.assertEqual(browser.post("/login/ada", {}).text, "unreachable")
         browser = self.serve(site, handlers)
         self.assertEqual([browser.get("/account").text, browser.post("/login/ada", {}).text], ["status", "status"])
+
+    def test_a_nearly_full_disk_is_a_503(self) -> None:
+        browser = self.serve(self.site(), {})
+        with mock.patch.object(Holdfast, "write", side_effect=HoldfastError("disk_low", status=507)):
+            with self.assertLogs("holdfast_client", "ERROR"):
+                answer = browser.post("/login/ada", {})
+        self.assertEqual((answer.status, answer.json["code"]), (503, "disk_low"))
 
     def test_general_handlers_leave_the_response_alone(self) -> None:
         browser = self.serve(self.site(), {self.http_error: str, Exception: str})

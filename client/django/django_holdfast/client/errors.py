@@ -67,6 +67,11 @@ def is_rejection(error: HoldfastError) -> bool:
     return error.status in REFUSED and error.code != "unexpected_answer"
 
 
+def is_outage(error: Any) -> bool:
+    """Reports whether a page should get status 503: no node could answer, or the nodes' disks are nearly full."""
+    return isinstance(error, UnavailableError) or isinstance(error, HoldfastError) and error.code == "disk_low"
+
+
 def require(name: str, value: Any) -> None:
     """Rejects a filter that is None or empty. Without the filter, the call would reach all users."""
     if value in (None, ""):

@@ -56,6 +56,9 @@ export class UnavailableError extends HoldfastError {
   override readonly name = "UnavailableError";
 }
 
+/** Reports whether a page should get status 503: no node could answer, or the nodes' disks are nearly full. */
+export const isOutage = (error: HoldfastError): boolean => error instanceof UnavailableError || error.code === "disk_low";
+
 /**
  * Makes `instanceof` true for the errors of every copy of this package. A process can contain several copies: the ES
  * modules, the CommonJS modules, and those in the bundles of a framework.

@@ -3,7 +3,7 @@ import { isRejection } from "../adapter/answers.js";
 import type { Application } from "../adapter/application.js";
 import type { Browser } from "../adapter/browser.js";
 import { changeable, keepPrivate } from "../adapter/caches.js";
-import { HoldfastError, SessionInvalidError, UnavailableError } from "../errors.js";
+import { HoldfastError, isOutage, SessionInvalidError } from "../errors.js";
 import type {
   AnyData,
   CreateSession,
@@ -32,7 +32,7 @@ export interface Visit<Data extends object = AnyData> {
   setProviderTokens(tokens: ProviderTokens): Promise<void>;
   accessToken(): Promise<string>;
   /**
-   * Returns the response with the session's cookies, and with headers that keep caches from giving it to other visitors.
+   * Returns the response with the session's cookies, and with `Vary: Cookie` for caches.
    * It adds those even if the visit is unused, because a streamed part of the page or a subrequest may use the session.
    */
   finish(response: Response): Response;
@@ -116,18 +116,18 @@ function forFramework(error: unknown, httpError: VisitOptions["httpError"]): unk
   if (!(error instanceof HoldfastError)) {
     return error;
   }
-  const isOutage = error instanceof UnavailableError;
+  const isDown = isOutage(error);
   const isSignedOut = error instanceof SessionInvalidError;
   if (error.status === 401 && !isSignedOut) {
     return new Error(`the cluster rejected this server: ${error.message}`, { cause: error });
   }
-  const status = isSignedOut || isRejection(error) ? error.status : isOutage ? 503 : 500;
+  const status = isSignedOut || isRejection(error) ? error.status : isDown ? 503 : 500;
   if (httpError && status !== 500) {
-    if (isOutage) {
+    if (isDown) {
       console.error(`a request got status 503, because the session store has failed: ${error.message}`);
     }
-    return httpError(status, isOutage ? "The session store is unavailable. Try again." : (error.detail ?? error.code));
+    return httpError(status, isDown ? "The session store is unavailable. Try again." : (error.detail ?? error.code));
   }
-  const headers = isOutage ? { "Retry-After": String(error.retryAfter ?? 1) } : isSignedOut ? { "WWW-Authenticate": "Session" } : {};
+  const headers = isDown ? { "Retry-After": String(error.retryAfter ?? 1) } : isSignedOut ? { "WWW-Authenticate": "Session" } : {};
   return Object.assign(error, { status, statusCode: status, expose: status < 500, headers });
 }

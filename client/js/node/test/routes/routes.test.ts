@@ -185,6 +185,12 @@ test("a cluster that cannot be reached is a 503 of Express's, and no fault of th
   await expect(auth(request)).rejects.toMatchObject({ name: "UnavailableError", code: "unreachable", status: 503 });
 });
 
+test("a nearly full disk is a 503 too, with its own class of error", async () => {
+  const full = { status: 507, headers: { "Content-Type": "application/problem+json" } };
+  const { signIn } = createHoldfast({ fetch: async () => Response.json({ code: "disk_low" }, full), key: twin.key });
+  await expect(signIn(new Request(routes), new Headers(), {})).rejects.toMatchObject({ name: "HoldfastError", code: "disk_low", status: 503 });
+});
+
 test("a wrong service key does not look like a log out", async () => {
   const { auth, signIn, updateSession } = createHoldfast({ fetch: twin.fetch, key: "hfk_wrong" });
   const request = new Request(routes, { headers: { Cookie: `__Host-holdfast=${(await twin.create()).token}` } });

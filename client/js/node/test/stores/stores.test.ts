@@ -679,3 +679,9 @@ describe("@auth0/nextjs-auth0", () => {
     expect(await store.get("id")).toBeNull();
   });
 });
+
+test("express-session gets a 503 from a nearly full disk", async () => {
+  const full = { status: 507, headers: { "Content-Type": "application/problem+json" } };
+  const holdfast = new Holdfast({ fetch: async () => Response.json({ code: "disk_low" }, full), key: twin.key });
+  await expect(new HoldfastStore({ holdfast }).set("a", {} as SessionData)).rejects.toMatchObject({ status: 503, cause: { code: "disk_low" } });
+});
