@@ -77,20 +77,20 @@ func headline() string {
 	redisRate := pageRatios(ourPage("page-express", "write"), "redis", func(p results.Page) float64 { return 1 / pageRate(p) })
 	natsRate := ratios(runs("bench", "create-256", "nats", perSecond), runs("bench", "create-256", "Holdfast", perSecond))
 	planned := loadOf(plannedRecord)
-	return table([]string{
-		"Figure | Result",
-		"[Users online](docs/sizing.md#how-many-users-a-cluster-carries) | Plan for " + grouped(planned.Users) +
-			" people browsing at once, on three nodes that share two cores (simulated Next.js and Django traffic).",
-		fmt.Sprintf("[Pause when the leader fails](docs/performance.md#active-users) | Writes wait about %s if the leader crashes "+
-			"under that load, and [%s](docs/performance.md#failover) if its machine loses its network (measured without browsers).",
-			pause(slices.Max(each(planned.Kills, pauseOf))), pause(median(pausesOf("cut-leader")))),
-		"[Your app's CPU time](docs/performance.md#what-a-page-costs) | A page needs " + extraCPU(isOurs) + " more CPU time than with Redis.",
-		"[Throughput](docs/performance.md#throughput) | Three nodes that share two cores serve " +
-			rate("get-64") + " session reads or " + rate("create-64") + " logins per second.",
-	}) + fmt.Sprintf("\n\nAn Express route that only writes its session serves %.0f to %.0f times as many requests with Redis, "+
-		"running as one server that saves nothing to disk.\n"+
-		"NATS JetStream, another replicated store, accepts %s times as many logins at 256 concurrent requests.",
-		slices.Min(redisRate), slices.Max(redisRate), span(natsRate))
+	killed, cut := pausesOf("kill-leader"), pausesOf("cut-leader")
+	return strings.Join([]string{
+		"- [Plan for " + grouped(planned.Users) + " people](docs/sizing.md#how-many-users-a-cluster-carries) browsing at once, " +
+			"on three nodes that share two cores. We simulated their traffic, so your apps need their own cores.",
+		"- [At full load](docs/performance.md#throughput), those nodes serve either " + rate("get-64") + " local reads or " +
+			rate("create-64") + " logins per second.",
+		fmt.Sprintf("- [If the leader crashes](docs/performance.md#failover), writes and Django's reads typically wait %s. "+
+			"If it loses its network, they wait %s. The longest waits were %s and %s.",
+			pause(median(killed)), pause(median(cut)), pause(slices.Max(killed)), pause(slices.Max(cut))),
+		fmt.Sprintf("- **[Redis is faster](docs/performance.md#what-a-page-costs)**: %.0f to %.0f times, on an Express route that "+
+			"only writes its session. That's one Redis server that saves nothing to disk. "+
+			"With Holdfast, your app needs %s more CPU time per page.", slices.Min(redisRate), slices.Max(redisRate), extraCPU(isOurs)),
+		"- NATS JetStream, another replicated store, accepts " + span(natsRate) + " times as many logins at 256 concurrent requests.",
+	}, "\n")
 }
 
 func lifeCPU(l results.Life) float64 { return l.CPU / 1e3 }
