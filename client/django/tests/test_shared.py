@@ -133,7 +133,11 @@ class ImpersonationTests(SharedTestCase):
 
     def log_out_by(self, method: str, name: Any) -> dict[str, str]:
         """Ends the session that ``name`` returns for the request's session. Returns the response's cookies."""
-        return cookies_set(self.run_view(method, lambda r: SessionService.invalidate_session(name(r.user_session), request=r)))
+
+        def log_out(request: HttpRequest) -> None:
+            SessionService.invalidate_session(name(request.user_session), request=request)
+
+        return cookies_set(self.run_view(method, log_out))
 
     def test_a_logout_by_token_or_id_spares_the_staff_member(self) -> None:
         SessionService.invalidate_session(self.acting)
@@ -151,7 +155,8 @@ class ImpersonationTests(SharedTestCase):
         ):
             own = frontend_login(self.ada.pk)
             self.cookies = f"holdfast={own.token}"
-            self.assertEqual((self.log_out_by("POST", name), is_live(own)), ({"holdfast": ""} if ends else {}, not ends))
+            self.assertEqual(self.log_out_by("POST", name), {"holdfast": ""} if ends else {})
+            self.assertEqual(is_live(own), not ends)
 
     def test_a_logout_ends_only_the_impersonation(self) -> None:
         def log_out(request: HttpRequest) -> None:
