@@ -15,10 +15,11 @@ from django.core.signals import got_request_exception
 from django.db import DatabaseError, InterfaceError, connections
 from django.dispatch import receiver
 from django.http import HttpRequest, HttpResponse
+from django.utils.cache import patch_vary_headers
 
 from . import _responses, browser, ending
 from ._state import state_of
-from .client import HoldfastError, ImpersonatedError, SessionInvalidError, UnavailableError, reports
+from .client import HoldfastError, ImpersonatedError, SessionInvalidError, reports
 from .client.errors import is_outage, is_rejection
 from .conf import setting
 from .models import UserSession
@@ -56,12 +57,14 @@ class LazyUserSession:
         return session
 
 
-def find(request: HttpRequest) -> Tuple[Optional[UserSession], Optional[UnavailableError]]:
-    """Returns the session of a request, or the error if no node could answer."""
+def find(request: HttpRequest) -> Tuple[Optional[UserSession], Optional[HoldfastError]]:
+    """Returns the session of a request, or the error during an outage."""
     token, _ = browser.token_of(request)
     try:
         session = SessionService.validate_session(token, request=request) if token else None
-    except UnavailableError as error:
+    except HoldfastError as error:
+        if not is_outage(error):
+            raise
         return None, error
     # After an impersonation, only reads fall back to the staff member, because a write was meant for the customer's
     # account. Reads keep the cookie, or a page that polls would let that write through.
@@ -145,7 +148,7 @@ class SessionMiddleware(middleware.SessionMiddleware):
         # With SESSION_SAVE_EVERY_REQUEST, Django also saves unchanged sessions, to extend them. If this fails because
         # of an outage or because the session has ended, ignore the error. If another request has changed the session's
         # key, set no cookie. An error response still gets a rotated token, because the old token no longer works.
-        was_used = getattr(getattr(request, "session", None), "accessed", True)  # the save sets it too
+        was_used = getattr(getattr(request, "session", None), "accessed", False)  # the save sets it too
         try:
             outage = state_of(request).outage
             response = unavailable(outage) if outage else super().process_response(request, response)
@@ -163,6 +166,8 @@ class SessionMiddleware(middleware.SessionMiddleware):
                 if not state_of(request).changes_cookie:
                     raise  # as Django does, unless the response must carry a token's cookie
                 response = response_for_exception(request, error)
+        if was_used:
+            patch_vary_headers(response, ("Cookie",))  # newer releases of Django skip this if the save fails
         _responses.finish(request, response)
         return response
 

@@ -33,7 +33,8 @@ from django.utils.dateparse import parse_datetime
 from . import browser, calls, cookies, ending, imported, passwords, sessions, stepup, users
 from ._state import state_of
 from .apierrors import api_error
-from .client import HoldfastError, NotFoundError, SessionInvalidError, UnavailableError, creating, provider
+from .client import HoldfastError, NotFoundError, SessionInvalidError, creating, provider
+from .client.errors import is_outage
 from .client.pasted import pasted_id, pasted_key
 from .conf import get_holdfast, setting
 from .models import AnySession, SessionEvent, UserSession
@@ -94,9 +95,9 @@ class SessionService:
         if setting("IMPORTED_COOKIE") and token and not TOKEN.fullmatch(token):
             try:
                 token = imported.exchange(token, begin_imported, SessionService.invalidate_session)
-            except UnavailableError:
-                raise
             except HoldfastError as error:  # for example because the user has too many sessions
+                if is_outage(error):
+                    raise
                 logger.warning("an imported session could not be created, so its user must log in again: %s", error)
                 return None
         if isinstance(token, str) and not TOKEN.fullmatch(token):
@@ -288,7 +289,7 @@ def _is_own(session: Optional[AnySession], request: HttpRequest) -> bool:
     if own is None or not isinstance(session, str):
         return bool(own == session)
     if TOKEN.fullmatch(pasted_key(session)):  # its id isn't enough, because a wrong secret ends nothing
-        return pasted_key(session) in (own.token, browser.token_of(request)[0])  # they differ after a rotation
+        return pasted_key(session) in (own.token, browser.shown_before_login(request))  # they differ after a rotation
     return pasted_id(session) == own.id
 
 

@@ -365,6 +365,13 @@ class SiteTests(TestCase):
         with override_settings(REST_FRAMEWORK={"EXCEPTION_HANDLER": "own"}):
             self.assertEqual((api_error(DISK_LOW).status_code, api_error(DISK_LOW).code), (503, "disk_low"))
 
+    def test_a_personal_page_varies_although_its_save_has_failed(self) -> None:
+        request = RequestFactory().get("/", HTTP_COOKIE=f"sessionid={begin(name='ada').session_key}")
+        with mock.patch("django.contrib.sessions.middleware.SessionMiddleware.process_response", side_effect=DISK_LOW):
+            with self.assertLogs("django_holdfast"):
+                response = SessionMiddleware(lambda request: HttpResponse(request.session["name"]))(request)
+        self.assertEqual((response.content, response["Vary"]), (b"ada", "Cookie"))
+
     @override_settings(SESSION_SAVE_EVERY_REQUEST=True)
     def test_a_failed_save_is_reported_if_a_nested_value_may_have_changed(self) -> None:
         views = {

@@ -9,7 +9,7 @@ from django.conf import settings
 from django.http import HttpRequest, HttpResponse
 from django.test import Client, RequestFactory, TestCase, override_settings
 from django_holdfast import browser, calls
-from django_holdfast.client import UnavailableError
+from django_holdfast.client import HoldfastError, UnavailableError
 from django_holdfast.conf import get_holdfast
 from django_holdfast.middleware import SessionMiddleware
 from django_holdfast.models import UserSession
@@ -157,6 +157,21 @@ class ImpersonationTests(SharedTestCase):
             self.cookies = f"holdfast={own.token}"
             self.assertEqual(self.log_out_by("POST", name), {"holdfast": ""} if ends else {})
             self.assertEqual(is_live(own), not ends)
+
+    def test_ending_the_old_token_after_a_login_keeps_the_new_cookie(self) -> None:
+        def log_in(request: HttpRequest) -> None:
+            SessionService.create_session(self.ada, request=request)
+            SessionService.invalidate_session(self.own.token, request=request)
+
+        self.cookies = f"holdfast={self.own.token}"
+        self.assertIsNotNone(SessionService.get_session(cookies_set(self.run_view("POST", log_in))["holdfast"]))
+
+    def test_a_low_disk_logs_out_no_imported_user(self) -> None:
+        self.cookies = "old=" + "im" * 16
+        full = mock.patch("django_holdfast.imported.exchange", side_effect=HoldfastError("disk_low", status=507))
+        with configured(IMPORTED_COOKIE="old"), full, self.assertLogs("django_holdfast"):
+            statuses = [self.send("GET", path).status_code for path in ("/token/", "/async/token/", "/api/me/")]
+        self.assertEqual(statuses, [503, 503, 503])
 
     def test_a_logout_ends_only_the_impersonation(self) -> None:
         def log_out(request: HttpRequest) -> None:
