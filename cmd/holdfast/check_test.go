@@ -194,17 +194,18 @@ func TestCheck_SaysWhenNodesWereLeftOut(t *testing.T) {
 	for _, c := range []struct {
 		name, key string
 		nodes     []http.Handler
-		leftOut   bool
+		leftOut   string
 	}{
-		{"one follower", "", []http.Handler{follower}, true},
-		{"two followers", "", []http.Handler{follower, follower}, true},
-		{"a leader whose metrics are at another port", "", []http.Handler{testkit.Pages{Leads: true}}, true},
-		{"all nodes", "", []http.Handler{follower, follower, follower}, false},
-		{"the leader", "", []http.Handler{testkit.Pages{Leads: true, Metrics: wellMetrics + three}}, false},
-		{"a follower and a key", "hfo_secret", []http.Handler{follower}, false},
+		{"one follower", "", []http.Handler{follower}, "the other nodes"},
+		{"two followers", "", []http.Handler{follower, follower}, "the other nodes"},
+		{"a leader whose metrics are at another port", "", []http.Handler{testkit.Pages{Leads: true}}, "any unlisted nodes"},
+		{"all nodes", "", []http.Handler{follower, follower, follower}, ""},
+		{"the leader", "", []http.Handler{testkit.Pages{Leads: true, Metrics: wellMetrics + three}}, ""},
+		{"a follower and a key", "hfo_secret", []http.Handler{follower}, ""},
 	} {
 		code, line := plugin(t, c.key, nil, c.nodes...)
-		if code != 0 || strings.Contains(line, "not checked: list all in --addr") != c.leftOut {
+		got := regexp.MustCompile(`(\w+ \w+ nodes) were not checked: list all|$`).FindStringSubmatch(line)[1]
+		if code != 0 || got != c.leftOut {
 			t.Errorf("%s: exit code %d, %s", c.name, code, line)
 		}
 	}

@@ -79,10 +79,13 @@ func (l *limits) judge(nodes []probed, status *clusterstatus.Status, now time.Ti
 	default:
 		add(level, "nodes", "%s", strings.Join(unhealthy, ", "))
 	}
-	// Only the status and the leader's metrics cover the whole cluster. Without metrics, the number of members is unknown too.
-	hasAskedAll := slices.ContainsFunc(nodes, func(n probed) bool { return n.metric(seriesMembers) <= float64(len(nodes)) })
-	if f[tolerance].who == "" && !hasAskedAll {
-		add(health.OK, "nodes", "other nodes were not checked: list all in --addr, or set an operator key")
+	if f[tolerance].who == "" { // only the status and the leader's metrics cover the whole cluster
+		const advice = " were not checked: list all in --addr, or set an operator key"
+		if i := slices.IndexFunc(nodes, func(n probed) bool { return n.metric(seriesMembers) > 0 }); i < 0 {
+			add(health.OK, "nodes", "the cluster's size is unknown, and any unlisted nodes"+advice)
+		} else if nodes[i].metric(seriesMembers) > float64(len(nodes)) {
+			add(health.OK, "nodes", "the other nodes"+advice)
+		}
 	}
 	if leader != "" {
 		add(health.OK, "leader", "%s is the leader", leader)
