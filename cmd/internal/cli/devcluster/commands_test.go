@@ -134,7 +134,7 @@ func (s *stage) runUntil(text, command string) (output string) {
 // runCommand runs a command's example, and returns the output that the page shows.
 func (s *stage) runCommand(h help) string {
 	command := strings.NewReplacer(
-		"holdfast check", "HOLDFAST_KEY= holdfast check", "n2:8080", s.at(DefaultPort+2), "n3:8080", s.at(DefaultPort+3),
+		"holdfast check", "env -u HOLDFAST_KEY holdfast check", "n2:8080", s.at(DefaultPort+2), "n3:8080", s.at(DefaultPort+3),
 		"n1:8080", s.at(DefaultPort+1), "n1:6379", s.at(devRedisPort+1), "/var/lib/holdfast", "demo/n1",
 		"redis://old-redis:6379", "redis://:$REDIS_KEY@"+s.at(devRedisPort+2)+"/1",
 	).Replace(h.example)
