@@ -142,7 +142,7 @@ func TestVariables_BelongToServerOrBalancer(t *testing.T) {
 	for _, name := range mentioned.FindAllString(read(t, "lb/haproxy.cfg")+read(t, "lb/haproxy-redis.cfg")+read(t, "lb/Caddyfile"), -1) {
 		known[name] = true
 	}
-	for _, client := range []string{"HOLDFAST_ADDR", "HOLDFAST_KEY"} { // read by the commands that connect to a server
+	for _, client := range []string{"HOLDFAST_ADDR", "HOLDFAST_KEY", "HOLDFAST_WARN_TOLERANCE"} { // read by other commands
 		known[client] = true
 	}
 	files, found := 0, 0

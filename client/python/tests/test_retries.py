@@ -167,9 +167,10 @@ class QueueTests(unittest.IsolatedAsyncioTestCase):
         self.addCleanup(thread.shutdown)
         thread.submit(self.all_queued.wait)
         fake_time = mock.Mock(monotonic=lambda: self.now, sleep=self.sleep)
-        patches = [mock.patch(f"holdfast_client.{module}.time", fake_time) for module in TIMED_MODULES]
+        patches: List[Any] = [mock.patch(f"holdfast_client.{module}.time", fake_time) for module in TIMED_MODULES]
         patches.append(mock.patch.object(Transport, "_last_response", 0))
-        for patch in [*patches, mock.patch.multiple(aio, _threads=lambda: thread, found=lambda answer, token: None)]:
+        patches.append(mock.patch.multiple(aio, _threads=lambda: thread, found=lambda answer, token: None))
+        for patch in patches:
             patch.start()
             self.addCleanup(patch.stop)
 
