@@ -35,7 +35,7 @@ func (s *stream) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// forwardPackets passes packets to memberlist, through t.packets.
+// forwardPackets passes packets to memberlist, and drops those with another version.
 func (t *transport) forwardPackets() {
 	for {
 		select {

@@ -82,6 +82,7 @@ export class Nodes {
   #turn = -Infinity;
   /** When the current series of failures began. A success ends the series, and so does `outageTime` without a failure. */
   #failingSince = Infinity;
+  /** When an attempt or a readiness check last failed, on any node. */
   #lastFailure = -Infinity;
   /** When `mayRetry` last allowed a retry. */
   #retried = -Infinity;

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 	"time"
 
@@ -79,13 +78,9 @@ func (l *limits) judge(nodes []probed, status *clusterstatus.Status, now time.Ti
 	default:
 		add(level, "nodes", "%s", strings.Join(unhealthy, ", "))
 	}
-	if f[tolerance].who == "" { // only the status and the leader's metrics cover the whole cluster
-		const advice = " were not checked: list all in --addr, or set an operator key"
-		if i := slices.IndexFunc(nodes, func(n probed) bool { return n.metric(seriesMembers) > 0 }); i < 0 {
-			add(health.OK, "nodes", "the cluster's size is unknown, and any unlisted nodes"+advice)
-		} else if nodes[i].metric(seriesMembers) > float64(len(nodes)) {
-			add(health.OK, "nodes", "the other nodes"+advice)
-		}
+	// Only the status and the leader's metrics cover the whole cluster, and both have the tolerance.
+	if others := leftOut(nodes); others != "" && f[tolerance].who == "" {
+		add(health.OK, "nodes", "%s were not checked: list all in --addr, or set an operator key", others)
 	}
 	if leader != "" {
 		add(health.OK, "leader", "%s is the leader", leader)
@@ -108,6 +103,19 @@ func (l *limits) judge(nodes []probed, status *clusterstatus.Status, now time.Ti
 		found = []health.Finding{{Level: health.Bad, Subject: health.MajorityLost, Text: quorum.LostText()}}
 	}
 	return found, printed
+}
+
+// leftOut describes the members that weren't asked. It returns "" if all were.
+func leftOut(nodes []probed) string {
+	for _, n := range nodes {
+		switch members := n.metric(seriesMembers); {
+		case members > float64(len(nodes)):
+			return "the other nodes"
+		case members > 0:
+			return ""
+		}
+	}
+	return "the cluster's size is unknown, and any unlisted nodes"
 }
 
 // addMembers adds the figures of the members that run, and returns why members are not healthy.
