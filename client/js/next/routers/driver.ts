@@ -98,7 +98,8 @@ export async function launch(engine: Engine): Promise<Browser> {
     async goto(url) {
       await browser.waitFor("window.isFormer = true");
       await send("POST", "/url", { url });
-      await browser.waitFor(`!window.isFormer && document.readyState === "complete"`);
+      // If the page needs another process, Firefox first loads an empty document there, which isn't the former one.
+      await browser.waitFor(`!window.isFormer && document.URL !== "about:blank" && document.readyState === "complete"`);
     },
     async newTab() {
       const former = await send<string>("GET", "/window");
