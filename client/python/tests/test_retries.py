@@ -203,15 +203,19 @@ class QueueTests(unittest.IsolatedAsyncioTestCase):
 
     async def test_reads_end_in_time_during_an_outage(self) -> None:
         self.assertEqual(await self.failures(self.read, lambda: math.inf), 60)
-        self.assertLess(self.now, 1011)
+        self.assertLess(self.now, 1000 + 10 + 2.1)  # the timeout, and one attempt
 
     async def test_writes_end_in_time_during_an_outage(self) -> None:
         self.assertEqual(await self.failures(self.write, lambda: math.inf), 60)
-        self.assertLess(self.now, 1011)
+        self.assertLess(self.now, 1000 + 10 + 6.1)
 
     async def test_a_long_queue_fails_nothing_while_the_node_responds(self) -> None:
         self.assertEqual(await self.failures(self.write, lambda: 2), 0)
 
-    async def test_a_late_call_notices_the_recovery(self) -> None:
+    async def test_a_late_read_notices_a_slow_recovery(self) -> None:
         aio._threads().submit(self.sleep, 9.99)
-        self.assertEqual(await self.failures(self.write, lambda: 0.2), 0)
+        self.assertEqual(await self.failures(self.read, lambda: 1.9), 0)
+
+    async def test_a_late_write_notices_a_slow_recovery(self) -> None:
+        aio._threads().submit(self.sleep, 9.99)
+        self.assertEqual(await self.failures(self.write, lambda: 5.9), 0)

@@ -114,19 +114,24 @@ class Transport:
             addresses = ", ".join(node.address for node in self.nodes)
             logger.warning("no response from %s for a second: is this the address, and is a node running?", addresses)
 
-    def _time_left(self, limit: float) -> float:
+    def _time_left(self, request: Request, limit: float) -> float:
         """Subtracts the wait for a thread from ``limit``, or the queue would grow throughout an outage.
 
         Only the time since the last response counts, so a long queue fails no call while the cluster works. A late call
-        still gets enough time to notice a recovery.
+        still gets one whole attempt. With less, no call might ever open a slow connection and notice the recovery.
         """
         waited = max(0, time.monotonic() - max(QUEUED.get(), Transport._last_response))
         if waited > self.timeout:
             raise UnavailableError("timeout", "no node responded while the call waited for a thread")
-        return max(limit - waited, min(limit, SLOW_ANSWER))
+        return max(limit - waited, min(limit, self._attempt_time(request)))
+
+    def _attempt_time(self, request: Request) -> float:
+        """Returns the most seconds for one attempt. A local read gets less, because it never waits for an election."""
+        local = request.kind == "read" and request.headers.get("Holdfast-Consistency") != "strong"
+        return self.attempt_timeout / 3 if local else self.attempt_timeout
 
     def _call(self, request: Request, limit: float) -> Answer:
-        deadline = time.monotonic() + self._time_left(min(limit, self.timeout))
+        deadline = time.monotonic() + self._time_left(request, min(limit, self.timeout))
         while True:
             node, began = self.next(), time.monotonic()
             answer = None
@@ -163,10 +168,7 @@ class Transport:
     def begin(self, node: Node, request: Request, remaining: float) -> Patience:
         """Counts an attempt that begins now, and returns its limits."""
         request.attempts += 1
-        # A local read never waits for an election, unlike a write. So the client can stop waiting for a silent node
-        # earlier.
-        local = request.kind == "read" and request.headers.get("Holdfast-Consistency") != "strong"
-        seconds = max(0.01, min(self.attempt_timeout / 3 if local else self.attempt_timeout, remaining))
+        seconds = max(0.01, min(self._attempt_time(request), remaining))
         have_spare = sum(not each.failed for each in self.nodes) > 1
         if request.is_quick and request.attempts <= HASTY_ATTEMPTS and have_spare:
             return Patience(seconds, partial(self._should_leave, node, request, time.monotonic()))
