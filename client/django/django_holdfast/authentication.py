@@ -6,7 +6,8 @@ from rest_framework import authentication, exceptions
 
 from . import browser, origins
 from ._state import state_of
-from .client import UnavailableError
+from .client import HoldfastError
+from .client.errors import is_outage
 from .conf import setting
 from .services import SessionService
 
@@ -64,6 +65,8 @@ class SessionAuthentication(authentication.SessionAuthentication):
                 return browser.session_of(request)
             state_of(request).has_used_token = True
             return SessionService.validate_session(token, request=request) if token else None
-        except UnavailableError as error:
+        except HoldfastError as error:
+            if not is_outage(error):
+                raise
             logger.error("the session store is unavailable: %s", error)
             raise Unavailable from error

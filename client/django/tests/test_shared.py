@@ -173,6 +173,12 @@ class ImpersonationTests(SharedTestCase):
             statuses = [self.send("GET", path).status_code for path in ("/token/", "/async/token/", "/api/me/")]
         self.assertEqual(statuses, [503, 503, 503])
 
+    @override_settings(MIDDLEWARE=[])
+    def test_a_low_disk_gives_503_without_the_middleware(self) -> None:
+        full = mock.patch.object(SessionService, "validate_session", side_effect=HoldfastError("disk_low", status=507))
+        with full, self.assertLogs("django_holdfast"):
+            self.assertEqual(self.send("GET", "/api/me/").status_code, 503)
+
     def test_a_logout_ends_only_the_impersonation(self) -> None:
         def log_out(request: HttpRequest) -> None:
             SessionService.invalidate_session(request.user_session, request=request)
