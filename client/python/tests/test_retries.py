@@ -17,7 +17,6 @@ from unittest import mock
 
 from holdfast_client import Holdfast, UnavailableError, aio
 from holdfast_client.client.node import Answer, Node
-from holdfast_client.client.transport import Transport
 
 Case = Dict[str, Any]
 CASES: List[Case] = json.loads((Path(__file__).parents[2] / "testdata/retries.json").read_text())["cases"]
@@ -158,17 +157,17 @@ class RetryTests(unittest.IsolatedAsyncioTestCase):
 
 
 class QueueTests(unittest.IsolatedAsyncioTestCase):
-    """Sixty calls of as many clients wait for one thread. The clock advances only in attempts and pauses."""
+    """Sixty calls wait for one thread. The clock advances only in attempts and pauses."""
 
     def setUp(self) -> None:
         self.now = 1000.0
+        self.holdfast = Holdfast("a.invalid", "hfk_x")
         self.all_queued = threading.Event()
         thread = ThreadPoolExecutor(1)
         self.addCleanup(thread.shutdown)
         thread.submit(self.all_queued.wait)
         fake_time = mock.Mock(monotonic=lambda: self.now, sleep=self.sleep)
         patches: List[Any] = [mock.patch(f"holdfast_client.{module}.time", fake_time) for module in TIMED_MODULES]
-        patches.append(mock.patch.object(Transport, "_last_response", 0))
         patches.append(mock.patch.multiple(aio, _threads=lambda: thread, found=lambda answer, token: None))
         for patch in patches:
             patch.start()
@@ -196,10 +195,10 @@ class QueueTests(unittest.IsolatedAsyncioTestCase):
         return len(errors)
 
     def read(self) -> Awaitable[Any]:
-        return aio.read_session(Holdfast("a.invalid", "hfk_x"), "hfs_x", {})
+        return aio.read_session(self.holdfast, "hfs_x", {})
 
     def write(self) -> Awaitable[Any]:
-        return aio.AsyncHoldfast(Holdfast("a.invalid", "hfk_x")).items("shop").delete_owned("ada")
+        return aio.AsyncHoldfast(self.holdfast).items("shop").delete_owned("ada")
 
     async def test_reads_end_in_time_during_an_outage(self) -> None:
         self.assertEqual(await self.failures(self.read, lambda: math.inf), 60)
@@ -210,7 +209,14 @@ class QueueTests(unittest.IsolatedAsyncioTestCase):
         self.assertLess(self.now, 1000 + 10 + 6.1)
 
     async def test_a_long_queue_fails_nothing_while_the_node_responds(self) -> None:
-        self.assertEqual(await self.failures(self.write, lambda: 2), 0)
+        latencies = iter([math.inf, 2] * 60)  # each call needs its retry
+        self.assertEqual(await self.failures(self.write, lambda: next(latencies)), 0)
+
+    async def test_an_overdue_call_is_made_unless_every_node_has_failed(self) -> None:
+        self.holdfast = Holdfast("a.invalid,b.invalid", "hfk_x")
+        self.holdfast.transport.nodes[0].failed = math.inf  # it never gets a readiness check
+        aio._threads().submit(self.sleep, 60)
+        self.assertEqual(await self.failures(self.write, lambda: 0.1), 0)
 
     async def test_a_late_read_notices_a_slow_recovery(self) -> None:
         aio._threads().submit(self.sleep, 9.99)

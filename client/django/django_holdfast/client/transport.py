@@ -74,8 +74,6 @@ class Transport:
     them: an idle process sends nothing. A slow node may well be ready, so it becomes the last choice for a while.
     """
 
-    _last_response = 0.0  # like _answered, for all transports: the clients for asyncio share their threads
-
     def __init__(self, addresses, timeout, attempt_timeout, tls) -> None:
         addresses = list(dict.fromkeys(parse_address(address) for address in addresses))
         home = random.randrange(len(addresses))
@@ -120,8 +118,8 @@ class Transport:
         Only the time since the last response counts, so a long queue fails no call while the cluster works. A late call
         still gets one whole attempt. With less, no call might ever open a slow connection and notice the recovery.
         """
-        waited = max(0, time.monotonic() - max(QUEUED.get(), Transport._last_response))
-        if waited > self.timeout:
+        waited = max(0, time.monotonic() - max(QUEUED.get(), self._answered))
+        if waited > self.timeout and all(node.failed for node in self.nodes):
             raise UnavailableError("timeout", "no node responded while the call waited for a thread")
         return max(limit - waited, min(limit, self._attempt_time(request)))
 
@@ -225,8 +223,7 @@ class Transport:
     def answered(self, node: Node) -> None:
         """Marks a node as working."""
         node.failed = 0.0
-        self._answered = Transport._last_response = time.monotonic()
-        self._is_silent = False
+        self._answered, self._is_silent = time.monotonic(), False
 
     def timed(self, node: Node, began: float) -> None:
         """Records a slow attempt that has just ended. Attempts that overlap count as one."""
