@@ -47,7 +47,8 @@ func (e *entry) runHandler(env *format.Envelope, run func(*entry, *format.Envelo
 	return p
 }
 
-// noteCatchUp tells runHandler whether a read has changed the state since it had the given hash.
+// noteCatchUp records that a read has changed the state, for example by applying a pending bulk change, so that
+// runHandler doesn't blame the handler. hash is the state's hash from before the read.
 func (e *entry) noteCatchUp(hash uint64) { e.hasCaughtUp = e.hasCaughtUp || e.hash != hash }
 
 // handlers holds the functions that execute each command. A rejection rolls nothing back, so each

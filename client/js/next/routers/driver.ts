@@ -98,7 +98,7 @@ export async function launch(engine: Engine): Promise<Browser> {
     async goto(url) {
       await browser.waitFor("window.isFormer = true");
       await send("POST", "/url", { url });
-      // If the page needs another process, Firefox first loads an empty document there, which isn't the former one.
+      // Firefox may briefly show a new about:blank between the two pages. Don't mistake it for the target.
       await browser.waitFor(`!window.isFormer && document.URL !== "about:blank" && document.readyState === "complete"`);
     },
     async newTab() {

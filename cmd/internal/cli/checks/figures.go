@@ -78,7 +78,7 @@ func (l *limits) judge(nodes []probed, status *clusterstatus.Status, now time.Ti
 	default:
 		add(level, "nodes", "%s", strings.Join(unhealthy, ", "))
 	}
-	// Only the status and the leader's metrics cover the whole cluster, and both have the tolerance.
+	// If the failure tolerance is known, it came from the status or the leader, which both cover the whole cluster.
 	if others := leftOut(nodes); others != "" && f[tolerance].who == "" {
 		add(health.OK, "nodes", "%s were not checked: list all in --addr, or set an operator key", others)
 	}
