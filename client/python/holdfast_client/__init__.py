@@ -26,7 +26,7 @@ from .models import UserSession
 from .sessions import Sessions
 from .web import Site, return_path
 
-__version__ = "0.18.0"
+__version__ = "0.19.0"
 
 __all__ = [
     "AsyncHoldfast",
