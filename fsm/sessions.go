@@ -64,8 +64,8 @@ type Config struct {
 	// LogoutsFile is the path of a file for logouts by identity providers that wait for a
 	// majority. If it is empty, such a logout fails.
 	LogoutsFile string
-	// OnOverwrite is called when a user changes an existing key of the data in a session that has no
-	// list of writable keys. It must be fast, and may be nil.
+	// OnOverwrite is called when a user changes an existing key of the data that only session.AnyKey
+	// lets them write. It must be fast, and may be nil.
 	OnOverwrite func(key string)
 	Logger      *slog.Logger // optional
 }

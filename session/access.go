@@ -170,7 +170,8 @@ func (a Access) backendOfUser() error {
 // FieldLimits says which top-level keys of a session's data its user may write.
 type FieldLimits struct {
 	Protected []string // never these; an entry that ends in * is a prefix
-	Writable  []string // only these; nil means that there is no such list
+	Writable  []string // only these; nil means all
+	flag      string   // the setting that Writable comes from; empty for a session's own list
 }
 
 func (l FieldLimits) protects(key string) bool {
@@ -182,7 +183,10 @@ func (l FieldLimits) protects(key string) bool {
 
 // WritesAnyField reports whether FieldLimits don't apply to the caller. That takes an API key that
 // acts neither for a browser nor in an impersonation.
-func (a Access) WritesAnyField() bool { return a.service && !a.forUser && !a.impersonates() }
+func (a Access) WritesAnyField() bool { return a.isBackend() && !a.impersonates() }
+
+// isBackend reports whether the caller has an API key, and doesn't forward a browser's data.
+func (a Access) isBackend() bool { return a.service && !a.forUser }
 
 // MayWrite returns an error unless the caller may set or remove these top-level keys of the data.
 func (a Access) MayWrite(keys []string, limits FieldLimits) error {
@@ -192,10 +196,13 @@ func (a Access) MayWrite(keys []string, limits FieldLimits) error {
 	for _, key := range keys {
 		switch {
 		case !limits.protects(key) && (limits.Writable == nil || slices.Contains(limits.Writable, key)):
-		case a.service && !a.forUser:
+		case a.isBackend():
 			return ErrImpersonated.With("the user may not change the field %q, so neither may staff who impersonate the user", trimmed(key, maxQuotedKey))
-		default:
+		case limits.protects(key):
 			return errProtected(key)
+		default:
+			return ErrProtectedKey.With("only a service key may change the field %q: to let users change it, add it to %s",
+				trimmed(key, maxQuotedKey), cmp.Or(limits.flag, "the writable_keys of new sessions"))
 		}
 	}
 	return nil
@@ -205,5 +212,5 @@ func (a Access) MayWrite(keys []string, limits FieldLimits) error {
 const maxQuotedKey = 64
 
 func errProtected(key string) error {
-	return ErrProtectedKey.With("only a service key may change the field %q", trimmed(key, maxQuotedKey))
+	return ErrProtectedKey.With("only a service key may change the protected field %q", trimmed(key, maxQuotedKey))
 }

@@ -17,8 +17,9 @@ type Policy struct {
 	AbsoluteTimeout time.Duration // the default, and the maximum for logins without a service key
 	TouchInterval   time.Duration // activity is recorded at most once in this time
 	ProtectedKeys   []string      // top-level keys of data that only callers with a service key may change
-	// LoginWritable lists the only keys that users may write in sessions from login JWTs. It is nil
-	// if there is no such list. The tag keeps the digest of a policy without one as in older releases.
+	// Writable lists the only keys that users may write in sessions without a list of their own. LoginWritable, unless
+	// it's nil, takes its place in sessions from login JWTs. The tags keep a policy's digest stable across releases.
+	Writable        []string     `json:",omitempty"`
 	LoginWritable   []string     `json:",omitzero"`
 	MaxPerUser      int          // 0 means no limit
 	RejectOverLimit bool         // at MaxPerUser, reject the login instead of evicting the least recently active session
@@ -56,8 +57,12 @@ func (p Policy) Validate() error {
 			faults = append(faults, fmt.Errorf("protected-keys contains %q, which is not a valid key", key))
 		}
 	}
+	const tooLong = "%s must have at most %d entries, with %d bytes of UTF-8 in total"
+	if ValidWritable(p.Writable) != nil {
+		faults = append(faults, fmt.Errorf(tooLong, "writable-keys", MaxWritableKeys, MaxWritableBytes))
+	}
 	if ValidWritable(p.LoginWritable) != nil {
-		faults = append(faults, fmt.Errorf("jwt-writable-keys must have at most %d entries, with %d bytes of UTF-8 in total", MaxWritableKeys, MaxWritableBytes))
+		faults = append(faults, fmt.Errorf(tooLong, "jwt-writable-keys", MaxWritableKeys, MaxWritableBytes))
 	}
 	return errors.Join(faults...)
 }
@@ -102,35 +107,59 @@ func (p Policy) Timeouts(c Create) (idle, absolute time.Duration, err error) {
 // Protects reports whether ProtectedKeys covers a key.
 func (p Policy) Protects(key string) bool { return p.LimitsOf(nil).protects(key) }
 
-// LimitsOf returns the limits for the data that a session's user writes. A session from a login JWT
-// may predate LoginWritable, and then has no list of its own.
+// AnyKey stands for all keys in Writable and LoginWritable. In a session's own list, it's an ordinary key.
+const AnyKey = "*"
+
+// listOrAll returns one of the operator's lists in the form of FieldLimits.Writable.
+func listOrAll(keys []string) []string {
+	if slices.Contains(keys, AnyKey) {
+		return nil
+	}
+	return keys
+}
+
+// LoginList returns the list that a new session from a login JWT stores, or nil if it stores none.
+func (p Policy) LoginList() []string { return listOrAll(p.LoginWritable) }
+
+// LimitsOf returns the limits for the values that a session's user chooses. The session is nil if it's unknown.
 func (p Policy) LimitsOf(s *Session) FieldLimits {
-	limits := FieldLimits{Protected: p.ProtectedKeys}
-	switch {
-	case s == nil:
-	case s.Writable == nil && (s.Auth.Method == MethodJWT || s.FormerIssuer != ""):
-		limits.Writable = p.LoginWritable
-	default:
-		limits.Writable = s.Writable
+	limits, listed := p.ownLimits(s)
+	if !listed && s != nil {
+		limits.Writable, limits.flag = listOrAll(append([]string{}, p.Writable...)), "--writable-keys"
 	}
 	return limits
+}
+
+// ownLimits is LimitsOf without the general list, and reports whether another list applies. These limits also bind
+// values that a backend may have chosen: those that it writes in an impersonation, and those that a login carries.
+func (p Policy) ownLimits(s *Session) (limits FieldLimits, listed bool) {
+	switch {
+	case s == nil:
+	case s.Writable != nil:
+		return FieldLimits{Protected: p.ProtectedKeys, Writable: s.Writable}, true
+	case p.LoginWritable != nil && (s.Auth.Method == MethodJWT || s.FormerIssuer != ""):
+		return FieldLimits{Protected: p.ProtectedKeys, Writable: p.LoginList(), flag: "--jwt-writable-keys"}, true
+	}
+	return FieldLimits{Protected: p.ProtectedKeys}, false
 }
 
 // CheckPatch returns an error unless the caller may apply a merge patch to a session, which may be
 // nil if it's unknown. The patch must be in canonical form.
 func (p Policy) CheckPatch(a Access, s *Session, patch []byte) error {
-	limits := p.LimitsOf(s)
-	if a.WritesAnyField() || limits.Writable == nil && len(limits.Protected) == 0 {
+	if a.WritesAnyField() {
 		return nil
+	}
+	limits := p.LimitsOf(s)
+	if a.isBackend() {
+		limits, _ = p.ownLimits(s)
 	}
 	return a.MayWrite(topLevelKeys(patch), limits)
 }
 
-// CheckStart returns a new session's data, or nil if there is none. The caller
-// must be allowed to write the data and the carried keys, both in the new session, which gets the list
-// "writable", and in its own. Not even a service key may carry one of ProtectedKeys, because the value
-// would come from an anonymous session.
-func (p Policy) CheckStart(a Access, given Canonical, carry, writable []string) ([]byte, error) {
+// CheckStart returns a new session's data, or nil if there is none. Of that session, next needs only Writable and
+// Auth. The caller must be allowed to write the data and the carried keys, both in the new session and in its own.
+// Not even a service key may carry one of ProtectedKeys, because the value would come from an anonymous session.
+func (p Policy) CheckStart(a Access, given Canonical, carry []string, next *Session) ([]byte, error) {
 	data := given.text
 	if at := slices.IndexFunc(carry, p.Protects); at >= 0 {
 		return nil, errProtected(carry[at])
@@ -138,7 +167,9 @@ func (p Policy) CheckStart(a Access, given Canonical, carry, writable []string) 
 	if len(carry) > MaxCarryKeys {
 		return nil, ErrInvalidRequest.With("carry names %d keys; the limit is %d", len(carry), MaxCarryKeys)
 	}
-	if err := cmp.Or(a.MayWrite(carry, FieldLimits{Writable: writable}), a.MayWrite(carry, p.LimitsOf(a.Own))); err != nil || len(data) == 0 {
+	to, _ := p.ownLimits(next)
+	from, _ := p.ownLimits(a.Own)
+	if err := cmp.Or(a.MayWrite(carry, to), a.MayWrite(carry, from)); err != nil || len(data) == 0 {
 		return nil, err
 	}
 	if data[0] != '{' {
@@ -147,5 +178,5 @@ func (p Policy) CheckStart(a Access, given Canonical, carry, writable []string) 
 	if _, err := checkSize(data); err != nil {
 		return nil, err
 	}
-	return data, cmp.Or(p.CheckPatch(a, &Session{Writable: writable}, data), p.CheckPatch(a, a.Own, data))
+	return data, cmp.Or(p.CheckPatch(a, next, data), p.CheckPatch(a, a.Own, data))
 }

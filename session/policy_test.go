@@ -2,6 +2,7 @@ package session
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -80,7 +81,7 @@ func TestPolicy_ValidateReportsAllErrors(t *testing.T) {
 
 func TestPolicy_FieldLimits(t *testing.T) {
 	p := DefaultPolicy()
-	p.ProtectedKeys, p.LoginWritable = []string{"roles", "can_*"}, []string{"theme"}
+	p.ProtectedKeys, p.Writable, p.LoginWritable = []string{"roles", "can_*"}, []string{AnyKey}, []string{"theme"}
 	plain, listed, closed := &Session{}, &Session{Writable: []string{"cart", "roles"}}, &Session{Writable: []string{}}
 	fromLogin, staff := &Session{Auth: Auth{Method: MethodJWT}}, &Session{Writable: []string{}, Impersonator: Impersonator{UserID: "sam", SessionID: ID{1}}}
 	user, backend, forwarding := Actor{}, Actor{Service: true}, Actor{Service: true, ForUser: true}
@@ -88,7 +89,7 @@ func TestPolicy_FieldLimits(t *testing.T) {
 		return p.CheckPatch(a.Access(s), s, must.Get(ReceivedObject([]byte(text)))(t))
 	}
 	start := func(a Actor, own *Session, data string, carry, writable []string) error {
-		_, err := p.CheckStart(a.Access(own), Canonical{[]byte(data)}, carry, writable)
+		_, err := p.CheckStart(a.Access(own), Canonical{[]byte(data)}, carry, &Session{Writable: writable})
 		return err
 	}
 	for name, c := range map[string]struct{ err, want error }{
@@ -117,6 +118,62 @@ func TestPolicy_FieldLimits(t *testing.T) {
 	} {
 		if !errors.Is(c.err, c.want) {
 			t.Errorf("%s: got %v, want %v", name, c.err, c.want)
+		}
+	}
+}
+
+func TestPolicy_UsersWriteOnlyListedFields(t *testing.T) {
+	plain, fromLogin := &Session{}, &Session{Auth: Auth{Method: MethodJWT}}
+	staff := &Session{Impersonator: Impersonator{UserID: "sam", SessionID: ID{1}}}
+	user, backend, forwarding := Actor{}, Actor{Service: true}, Actor{Service: true, ForUser: true}
+	none, theme, all := []string{}, []string{"theme"}, []string{AnyKey}
+	for name, c := range map[string]struct {
+		general, login []string
+		actor          Actor
+		session        *Session
+		want, remedy   string // the fields that the actor may write, and the list that a rejection names
+	}{
+		"no list":                   {nil, nil, user, plain, "", "--writable-keys"},
+		"no list, forwarded":        {nil, nil, forwarding, plain, "", "--writable-keys"},
+		"no list, login":            {nil, nil, user, fromLogin, "", "--writable-keys"},
+		"no list, backend":          {nil, nil, backend, plain, "theme plan role", ""},
+		"general list":              {theme, nil, user, plain, "theme", "--writable-keys"},
+		"general list, login":       {theme, nil, user, fromLogin, "theme", "--writable-keys"},
+		"all":                       {all, nil, user, plain, "theme plan", ""},
+		"own list is narrower":      {all, nil, user, &Session{Writable: none}, "", "writable_keys"},
+		"own list is wider":         {nil, nil, user, &Session{Writable: theme}, "theme", "writable_keys"},
+		"own list has no pattern":   {all, nil, user, &Session{Writable: all}, "", "writable_keys"},
+		"login list is narrower":    {all, none, user, fromLogin, "", "--jwt-writable-keys"},
+		"login list is wider":       {theme, all, user, fromLogin, "theme plan", ""},
+		"login list, other session": {nil, all, user, plain, "", "--writable-keys"},
+		"impersonation":             {theme, nil, user, staff, "theme", "--writable-keys"},
+		"impersonation, forwarded":  {theme, nil, forwarding, staff, "theme", "--writable-keys"},
+		"impersonation, backend":    {theme, nil, backend, staff, "theme plan", ""},
+	} {
+		p := Policy{ProtectedKeys: []string{"role"}, Writable: c.general, LoginWritable: c.login}
+		access := c.actor.Access(c.session)
+		for _, field := range []string{"theme", "plan", "role"} {
+			data := []byte(`{"` + field + `":1}`)
+			patchErr := p.CheckPatch(access, c.session, data)
+			_, startErr := p.CheckStart(access, Canonical{data}, nil, c.session)
+			if want := strings.Contains(c.want, field); (patchErr == nil) != want || (startErr == nil) != want {
+				t.Errorf("%s, %s: a patch got %v, and a login got %v", name, field, patchErr, startErr)
+			}
+			if patchErr != nil && field != "role" && !strings.Contains(patchErr.Error(), c.remedy) {
+				t.Errorf("%s: %q doesn't name %s", name, patchErr, c.remedy)
+			}
+		}
+		if slices.Contains(p.LoginList(), AnyKey) {
+			t.Errorf("%s: a session would store %q", name, p.LoginList())
+		}
+	}
+}
+
+func TestPolicy_CarryIgnoresGeneralList(t *testing.T) {
+	for _, general := range [][]string{nil, {"theme"}} {
+		p, login := Policy{Writable: general}, &Session{Auth: Auth{Method: MethodJWT}}
+		if _, err := p.CheckStart(new(Actor).Access(&Session{}), Canonical{}, []string{"cart"}, login); err != nil {
+			t.Errorf("with the list %q: %v", general, err)
 		}
 	}
 }

@@ -18,6 +18,7 @@ func (p *program) devVerb() *cobra.Command {
 			"the data directory. Not for production: everything runs on one machine.\n\n" +
 			"Flags after -- are passed to each node, with {node} replaced by its ID, n1 to n9:\n\n" +
 			"  holdfast dev -- --max-sessions-per-user 3 --log-level debug\n\n" +
+			"Users may write the fields cart, coupon, and theme, unless you pass your own --writable-keys there.\n" +
 			"With --forward-auth or your own --jwt-issuer, the nodes accept that provider's logins instead of those from holdfast dev login.",
 		flags: func(f *settings.Flags) {
 			f.IntVar(&d.Nodes, "nodes", 3, "number of nodes")

@@ -102,12 +102,18 @@ func (w *writer) verify(k kind, response *response) (code, detail string) {
 // verifyRead checks that the session has the value of the last acknowledged patch.
 func (w *writer) verifyRead(node string, body []byte) (code, detail string) {
 	var shown struct {
-		Session struct{ Data struct{ Step uint64 } }
+		Session struct {
+			Data struct {
+				Step uint64
+				Cart struct{ Step uint64 } // with Options.Logins
+			}
+		}
 	}
 	if err := json.Unmarshal(body, &shown); err != nil {
 		return "malformed_response", fmt.Sprintf("%s: %v", node, err)
 	}
-	if got := max(shown.Session.Data.Step, firstStep) - firstStep; got != w.checked.step {
+	data := shown.Session.Data
+	if got := max(data.Step, data.Cart.Step, firstStep) - firstStep; got != w.checked.step {
 		return Stale, fmt.Sprintf("%s shows write %d after write %d was acknowledged", node, got, w.checked.step)
 	}
 	return "", ""

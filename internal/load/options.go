@@ -71,8 +71,12 @@ type Options struct {
 	Consistency string // value of the Holdfast-Consistency header of reads; no header if empty; unused by Checked
 
 	// Logins holds values of the Authorization header for creates, each with the login JWT of a user. The clients share them
-	// evenly. If Logins is set, Key is unused.
+	// evenly. If Logins is set, Key is unused, and all data goes into the field "cart", which users must be allowed to write.
 	Logins []string
+
+	// Unlisted leaves writable_keys out of creates, which makes sessions smaller. The nodes' --writable-keys must then
+	// have PatchedKeys.
+	Unlisted bool
 
 	// Tokens holds the sessions that Get, Patch, Mixed and Write use. Create adds its new sessions if Tokens is set.
 	// Checked uses only sessions that it creates itself.

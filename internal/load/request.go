@@ -1,13 +1,20 @@
 package load
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"time"
 )
 
 // firstStep is added to the number of a patch, so that all patches have the same length.
 const firstStep = 1_000_000_000
+
+// PatchedKeys are the fields that a patch writes, with only the session's token.
+const PatchedKeys = "needs_onboarding,step,subscription_plan"
+
+var listOfPatchedKeys = `,"writable_keys":["` + strings.ReplaceAll(PatchedKeys, ",", `","`) + `"]`
 
 // writer builds the requests of one client. It reuses its buffers.
 type writer struct {
@@ -124,11 +131,15 @@ func (w *writer) finish() {
 func (w *writer) createBody(number uint64, lifetime time.Duration) {
 	o, sample := w.options, w.samples.At(number)
 	w.body = append(w.body[:0], '{')
-	if len(o.Logins) == 0 { // otherwise the login JWT names the user and the tenant
-		w.body = append(sample.AppendOwner(w.body), ',')
+	if len(o.Logins) > 0 { // the login JWT names the user and the tenant
+		w.body = fmt.Appendf(w.body, `"data":{"cart":%s}`, sample.Data)
+	} else {
+		w.body = append(sample.AppendOwner(w.body), `,"data":`...)
+		w.body = append(w.body, sample.Data...)
+		if !o.Unlisted {
+			w.body = append(w.body, listOfPatchedKeys...)
+		}
 	}
-	w.body = append(w.body, `"data":`...)
-	w.body = append(w.body, sample.Data...)
 	if o.IdleTimeout > 0 {
 		w.duration(`,"idle_timeout":"`, o.IdleTimeout)
 	}
@@ -153,4 +164,7 @@ func (w *writer) patchBody(number uint64) {
 	w.body = append(w.body[:0], `{"needs_onboarding":false,"step":`...)
 	w.body = strconv.AppendUint(w.body, firstStep+number, 10)
 	w.body = append(w.body, `,"subscription_plan":"professional"}`...)
+	if len(w.options.Logins) > 0 {
+		w.body = fmt.Appendf(nil, `{"cart":%s}`, w.body)
+	}
 }

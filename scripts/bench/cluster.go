@@ -31,6 +31,7 @@ func (b *bench) startCluster(ctx context.Context, sessions int, cfg harness.Clus
 		return nil, err
 	}
 	cfg.Bin, cfg.Dir, cfg.Size = cmp.Or(cfg.Bin, b.bin), dir, nodeCount
+	cfg.Env = []string{"HOLDFAST_WRITABLE_KEYS=" + load.PatchedKeys} // older binaries would reject the flag
 	if cfg.Sites == nil {
 		if cfg.Sites, err = harness.OnLoopback(dir, nodeCount); err != nil {
 			return nil, err
@@ -64,7 +65,7 @@ func (b *bench) startCluster(ctx context.Context, sessions int, cfg harness.Clus
 
 // options returns the options for a load on the sessions of the cluster.
 func (c *cluster) options() load.Options {
-	return load.Options{Addrs: c.Addrs(), Key: c.Service, Tokens: c.tokens, Seed: rand.Uint64()}
+	return load.Options{Addrs: c.Addrs(), Key: c.Service, Tokens: c.tokens, Unlisted: true, Seed: rand.Uint64()}
 }
 
 // stop kills the nodes and deletes their files.

@@ -52,7 +52,9 @@ type world struct {
 func newWorld(dir string, size int, rng *rand.Rand) *world {
 	w := &world{
 		size: size, dir: dir, net: simnet.New(), ledger: newLedger(), rng: rng,
-		policy:       session.Policy{IdleTimeout: time.Minute, AbsoluteTimeout: time.Hour, TouchInterval: 500 * time.Millisecond},
+		policy: session.Policy{
+			IdleTimeout: time.Minute, AbsoluteTimeout: time.Hour, TouchInterval: 500 * time.Millisecond, Writable: []string{"n"},
+		},
 		maxStaleness: maxStaleness, snapshotBytes: 1 << 20, trailing: 10_000, rewrites: 256,
 	}
 	for i := range size {

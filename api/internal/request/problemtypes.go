@@ -43,7 +43,7 @@ var ProblemTypes = map[session.Code]problemType{
 	},
 	session.CodeProtectedKey: {
 		Status: http.StatusForbidden, Title: "The key is protected",
-		Help: "This field of the session's data is in --protected-keys or missing from the session's writable_keys, so only a service or operator key can change it.",
+		Help: "Only a service or operator key can change this field of the session's data. To let users change it, list it in writable_keys when you create the session, or in --writable-keys for sessions without their own list, and keep it out of --protected-keys.",
 	},
 	session.CodeCrossOrigin: {
 		Status: http.StatusForbidden, Title: "The write came from another origin",

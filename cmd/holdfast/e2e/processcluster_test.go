@@ -88,7 +88,7 @@ func newProcesses(t *testing.T, cfg harness.ClusterConfig) *processCluster {
 	if t.Name() != mainProcessTest {
 		needed.Time(t)
 	}
-	cfg.Bin = program
+	cfg.Bin, cfg.Env = program, []string{"HOLDFAST_WRITABLE_KEYS=n"} // older releases would reject the flag
 	cfg.Dir, cfg.Args = t.TempDir(), append([]string{"--insecure-cookies", "--drain-wait", "0s", "--disk-timeout", "1m"}, cfg.Args...)
 	c := &processCluster{t: t}
 	var err error

@@ -93,6 +93,7 @@ func Open(ctx context.Context, cfg Config, to *history.Recorder) (*World, error)
 		return nil, errors.Join(err, w.Close())
 	}
 	nodes := harness.ClusterConfig{Bin: cfg.Bin, Dir: cfg.Dir, Size: cfg.Size, Args: cfg.Args, Sites: sites}
+	nodes.Env = []string{"HOLDFAST_WRITABLE_KEYS=n"} // older releases would reject the flag
 	nodes.RedisNamespace = redisNamespace
 	if w.HasNewestFeatures() {
 		nodes.Args = slices.Concat(nodes.Args, forwardAuthArgs)

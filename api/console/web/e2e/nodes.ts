@@ -27,7 +27,7 @@ export function useNodes(): void {
     provider = await Provider.open({ 'ada@example.com': ['platform-team'], 'alice@example.com': ['help-desk'], 'bob@example.com': ['sales'] }, port && port + 20)
     const args = ({ id, console }: { id: string; console: string }) => [
       '--console-addr', console, ...provider.register(`http://${console}`), '--console-operators', 'platform-team', '--console-support', 'help-desk',
-      '--snapshot-dir', join(archives, id), '--when-removed', 'rejoin', '--stable-time', '500ms', '--webhook-allow', '127.0.0.0/8',
+      '--writable-keys', 'n', '--snapshot-dir', join(archives, id), '--when-removed', 'rejoin', '--stable-time', '500ms', '--webhook-allow', '127.0.0.0/8',
       ...(id === 'n3' ? ['--snapshot-encrypt-to', 'age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p'] : []),
     ]
     ;[cluster, browser] = await Promise.all([startCluster({ args, port }), launch()])

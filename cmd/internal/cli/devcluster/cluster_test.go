@@ -126,6 +126,17 @@ func TestServerFlags_IncludeUserFlags(t *testing.T) {
 	}
 }
 
+func TestServerFlags_UserListReplacesDevList(t *testing.T) {
+	c := devClusterIn(t, t.TempDir(), 1)
+	for flags, want := range map[string]string{"": "cart,coupon,theme", "--writable-keys lang": "lang", "--writable-keys=[]": ""} {
+		c.flags.ServerFlags = strings.Fields(flags)
+		cfg, faults := config.Parse(newServer(c, "holdfast", 0).args[1:], nil)
+		if got := strings.Join(cfg.WritableKeys, ","); got != want || faults != nil {
+			t.Errorf("with %q, users may write %q: %v", flags, got, faults)
+		}
+	}
+}
+
 func TestServerFlags_UserIssuerReplacesDevIssuer(t *testing.T) {
 	c := devClusterIn(t, t.TempDir(), 1)
 	const mine = "https://sso.shop.example"

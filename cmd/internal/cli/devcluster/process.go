@@ -55,6 +55,9 @@ func newServer(c *localCluster, program string, i int) *server {
 		"--webhook-allow", "127.0.0.0/8", // receivers in development run on this machine
 		"--snapshot-dir", filepath.Join(c.files.Dir, "archives", id), "--snapshot-schedule", "1h",
 	}
+	if !c.flags.hasServerFlag("--writable-keys") { // the tour and the guides write these fields with a token alone
+		n.args = append(n.args, "--writable-keys", "cart,coupon,theme")
+	}
 	if !c.flags.hasIssuer() {
 		n.args = append(n.args, "--jwt-issuer", Issuer, "--jwt-audience", Audience, "--jwt-jwks-file", c.files.Jwks())
 	}
@@ -93,10 +96,11 @@ func CheckServerFlags(args []string) error {
 // hasIssuer reports whether the servers accept the logins of another provider. They reject those of Files.Login then,
 // because user ids have no prefix only with a single issuer.
 func (d *Options) hasIssuer() bool {
-	return d.ForwardAuth || slices.ContainsFunc(d.ServerFlags, func(arg string) bool {
-		name, _, _ := strings.Cut(arg, "=")
-		return name == "--jwt-issuer" || name == "--auth-oidc-issuer"
-	})
+	return d.ForwardAuth || d.hasServerFlag("--jwt-issuer") || d.hasServerFlag("--auth-oidc-issuer")
+}
+
+func (d *Options) hasServerFlag(name string) bool {
+	return slices.ContainsFunc(d.ServerFlags, func(arg string) bool { return arg == name || strings.HasPrefix(arg, name+"=") })
 }
 
 // supervise keeps the server running until ctx ends. It returns an error if the server ends before it was ever ready.

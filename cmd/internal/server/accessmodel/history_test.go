@@ -53,8 +53,11 @@ func newHistory(t *testing.T, seed uint64, changes ...func(*world)) *history {
 		redisConns: make(map[redisLogin]net.Conn), admitted: make(map[*operation]int),
 	}
 	var flags []string
+	if general := []string{"*", "theme", ""}[seed%3]; general != "" {
+		h.model.writable, flags = []string{general}, []string{"--writable-keys", general}
+	}
 	if seed%2 == 1 {
-		h.model.loginWritable, flags = []string{"theme"}, []string{"--jwt-writable-keys", "theme"}
+		h.model.loginWritable, flags = []string{"theme"}, append(flags, "--jwt-writable-keys", "theme")
 	}
 	if seed%4 == 3 {
 		h.model.rejectsAtLimit, flags = true, append(flags, "--max-sessions-action", "reject")

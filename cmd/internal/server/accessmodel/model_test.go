@@ -152,6 +152,7 @@ func (t *token) good(lag time.Duration) verdict { return min(t.life.good(lag), t
 
 // model holds everything that the cluster has handed out, including what has ended.
 type model struct {
+	writable       []string // --writable-keys
 	loginWritable  []string // --jwt-writable-keys
 	rejectsAtLimit bool     // --max-sessions-action reject
 	keys           []*key
@@ -259,24 +260,33 @@ func (c caller) othersGood(lag time.Duration) verdict {
 	return yes
 }
 
-// userMayWrite says whether a session's user may write a field of its data.
-func (m *model) userMayWrite(s *session, field string) verdict {
+// allows says whether the lists let a field of a session's data be written. The general list is that of the sessions
+// without another one.
+func (m *model) allows(s *session, field string, general []string) verdict {
+	in := func(list []string) verdict { return onlyIf(slices.Contains(list, field) || slices.Contains(list, "*")) }
 	switch {
 	case field == protectedField:
 		return no
 	case s.writable != nil:
-		return onlyIf(slices.Contains(s.writable, field))
-	case m.loginWritable != nil && !slices.Contains(m.loginWritable, field):
+		return in(s.writable)
+	case m.loginWritable == nil || in(m.loginWritable) == in(general):
+		return in(general)
+	case in(general) == yes:
 		return yes - s.viaJWT
 	}
-	return yes
+	return s.viaJWT
 }
 
 func (m *model) mayWrite(c caller, s *session, field string) verdict {
-	if c.key != nil && c.forUser && c.token == nil {
+	switch {
+	case c.key != nil && c.forUser && c.token == nil:
 		return no
+	case c.key == nil || c.forUser:
+		return m.allows(s, field, m.writable)
+	case c.impersonates():
+		return m.allows(s, field, []string{"*"})
 	}
-	return max(onlyIf(c.key != nil && !c.forUser && !c.impersonates()), m.userMayWrite(s, field))
+	return yes
 }
 
 // sessionsOf returns the sessions of a user that the caller reaches, including ended ones.

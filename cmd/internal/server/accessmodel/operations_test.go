@@ -195,7 +195,7 @@ func create(m *model, r *request, lag time.Duration) (verdict, effect) {
 	if l := c.login; l != nil {
 		v = onlyIf((r.user == "" || r.user == l.user) && (r.tenant == "" || r.tenant == l.tenant) && r.app == "")
 		s.user, s.tenant, s.subject, s.sid, s.viaJWT, s.loggedIn, s.writable = l.user, l.tenant, l.user, l.sid, yes, l.at, m.loginWritable
-		v = min(v, m.userMayWrite(s, r.field))
+		v = min(v, m.allows(s, r.field, m.writable))
 	} else {
 		s.confined, s.writable = c.keyTenant() != "", r.writable
 		s.setProfile(r)

@@ -122,7 +122,7 @@ type Config struct {
 	IdleTimeout, AbsoluteTimeout            time.Duration
 	TouchInterval, SweepInterval            time.Duration
 	EventRetention                          time.Duration
-	ProtectedKeys                           []string
+	WritableKeys, ProtectedKeys             []string
 	TokenIssuer                             string
 	WebhookAllow                            []string
 	MaxSessionsPerUser                      int

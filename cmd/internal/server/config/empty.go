@@ -43,7 +43,7 @@ var protections = []struct{ setting, consequence string }{
 	{"idle-timeout", "the default timeout applies"},
 	{"absolute-timeout", "the default timeout applies"},
 	{"event-retention", "events are kept for the default time"},
-	{"protected-keys", "users can set every field in their session data"},
+	{"protected-keys", "users can set every field that a list of writable keys allows"},
 	{"max-sessions-per-user", "only the built-in limit applies"},
 	{"max-sessions-action", "a login above the limit evicts another session"},
 	{"client-change", "a session that moves to another client isn't revoked"},
@@ -53,7 +53,7 @@ func (c *Config) warnOfEmpty(read *settings.Reading) {
 	for _, p := range protections {
 		read.WarnIfEmpty(p.setting, p.consequence)
 	}
-	if c.JWTWritableKeys == nil { // only a variable: an empty flag or YAML list allows no field
-		read.WarnIfEmpty("jwt-writable-keys", "users can set every field that isn't in protected-keys; for none, write []")
+	if c.JWTWritableKeys == nil && len(c.WritableKeys) > 0 { // only a variable: an empty flag or YAML list allows no field
+		read.WarnIfEmpty("jwt-writable-keys", "writable-keys applies to sessions from login JWTs; for none, write []")
 	}
 }

@@ -25,7 +25,8 @@ func (c Config) Policy() session.Policy {
 	return session.Policy{
 		ClientChange: change,
 		IdleTimeout:  c.IdleTimeout, AbsoluteTimeout: c.AbsoluteTimeout, TouchInterval: c.TouchInterval,
-		ProtectedKeys: c.protectedKeys(), LoginWritable: session.SortedKeys(c.JWTWritableKeys),
+		ProtectedKeys: c.protectedKeys(),
+		Writable:      session.SortedKeys(c.WritableKeys), LoginWritable: session.SortedKeys(c.JWTWritableKeys),
 		MaxPerUser: c.MaxSessionsPerUser, RejectOverLimit: c.MaxSessionsAction == actionReject,
 	}
 }

@@ -17,6 +17,7 @@ func TestPolicyDigest_DiffersOnlyByPolicy(t *testing.T) {
 	for name, change := range map[string]func(*Config){
 		"idle timeout":         func(c *Config) { c.IdleTimeout++ },
 		"protected keys":       func(c *Config) { c.ProtectedKeys = []string{"a"} },
+		"writable keys":        func(c *Config) { c.WritableKeys = []string{"a"} },
 		"limit":                func(c *Config) { c.MaxSessionsPerUser = 5 },
 		"client change":        func(c *Config) { c.ClientChange = "revoke" },
 		"issuer":               func(c *Config) { c.JWTIssuer = append(c.JWTIssuer, "https://i/") },

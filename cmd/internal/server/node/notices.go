@@ -39,9 +39,9 @@ func newNotices() *notices {
 	return &notices{
 		rejected: rejections{last: make(map[redis.Rejection]time.Time)},
 		overwrite: notice{
-			subject: "writable-keys", text: "browsers can overwrite their own session data, and have done so for %q: that's fine for a cart, but not for a role or a plan",
-			remedy: "name the fields that browsers may write, which ends this warning: in writable_keys when your backend creates a session, and in " +
-				"--jwt-writable-keys for sessions from login JWTs. Or put the fields that your backend trusts in --protected-keys",
+			subject: "writable-keys",
+			text:    "* lets users overwrite their session data, and they have done so for %q: that's fine for a cart, but not for a role or a plan",
+			remedy:  "replace the * in --writable-keys or --jwt-writable-keys with the fields that users may write",
 		},
 		proxy: notice{
 			subject: "trusted-proxies", text: "it ignores X-Forwarded-For and Forwarded from %q, so all clients behind such an address share its rate limits",

@@ -23,13 +23,13 @@ func TestNotices_AppearInTheLogAndTheFindings(t *testing.T) {
 		}
 	}
 	user := n.Login()
-	wantWarning(false, "--protected-keys", "--trusted-proxies", "--jwt-issuer")
+	wantWarning(false, "--writable-keys", "--trusted-proxies", "--jwt-issuer")
 	for _, patch := range []string{`{"cart":[2]}`, `{"cart":[3]}`} {
 		if got := n.Ask("PATCH", "/api/sessions/current/", user, patch, "X-Forwarded-For", "192.0.2.1"); got.Status != http.StatusOK {
 			t.Fatal(got)
 		}
 	}
-	wantWarning(true, "--protected-keys", "--jwt-writable-keys", "--trusted-proxies")
+	wantWarning(true, "--writable-keys", "--jwt-writable-keys", "--trusted-proxies")
 	for _, check := range []string{"writable-keys", "trusted-proxies"} { // on a busy machine, other checks may warn too
 		if count := strings.Count(n.Logs.String(), `"check":"`+check+`"`); count != 1 {
 			t.Errorf("the log has %d warnings about %s, want 1", count, check)

@@ -99,7 +99,7 @@ func NewCluster(t *testing.T, size int, extra ...string) *Cluster {
 			"--node-id", id, "--data-dir", filepath.Join(files.Dir, id), "--http-addr", "127.0.0.1:0",
 			"--cluster-addr", ports[i], "--gossip-addr", ports[size+i], "--join", join, "--bootstrap-expect", fmt.Sprint(size),
 			"--cluster-key-file", files.ClusterKey(), "--keys-file", files.Keys(),
-			"--insecure-cookies", "--log-level", "debug", "--drain-wait", "0s", "--disk-timeout", "1m",
+			"--insecure-cookies", "--log-level", "debug", "--drain-wait", "0s", "--disk-timeout", "1m", "--writable-keys", "*",
 		}, extra...)}
 		c.Nodes = append(c.Nodes, n)
 		n.Start()
