@@ -34,8 +34,8 @@
 //     node that cannot prove that it is up to date accepts no key, only requests that are signed with the cluster key.
 //     Neither does a node that is still joining, because it doesn't know yet whether the cluster has.
 //   - If a file cannot be read or parsed, the keys loaded before remain valid.
-//   - A JWT chooses neither its algorithm nor its key. Both come from the issuer's key set, where each key is fixed
-//     to one algorithm. The headers jwk, jku, x5u and x5c are ignored.
+//   - A JWT brings no key of its own, and can use only an algorithm that the issuer's key set allows for its key.
+//     The headers jwk, jku, x5u and x5c are ignored.
 //   - A caller cannot choose which addresses this package connects to, nor how often: only the issuer's discovery
 //     document and key set are fetched, and only every 10 seconds after a few times in quick succession.
 //   - Users of different issuers, or of different tenants, never share a user id.

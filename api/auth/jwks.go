@@ -4,11 +4,12 @@ import (
 	"bytes"
 	"crypto/ecdsa"
 	"crypto/ed25519"
-	"crypto/elliptic"
 	"crypto/rsa"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/MicahParks/jwkset"
@@ -29,28 +30,33 @@ const (
 // algEd25519 is another name for EdDSA with a key of the curve Ed25519 (RFC 9864). Neither library knows it.
 const algEd25519 = "Ed25519"
 
+var (
+	rsaAlgorithms = []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512"}
+	// curveAlgorithms has the only algorithm for each curve.
+	curveAlgorithms = map[jwkset.CRV]string{"P-256": "ES256", "P-384": "ES384", "P-521": "ES512", "Ed25519": "EdDSA"}
+	allAlgorithms   = slices.Concat(rsaAlgorithms, slices.Sorted(maps.Values(curveAlgorithms)))
+)
+
 func init() {
 	jwt.RegisterSigningMethod(algEd25519, func() jwt.SigningMethod { return jwt.SigningMethodEdDSA })
 }
 
 // keySet is a loaded JWKS. It is immutable: a refresh creates a new one.
 type keySet struct {
-	kids      map[string][]publicKey // several keys may share a kid
-	singleKID string                 // the kid of all keys, used for tokens without a kid; "" if the keys have different kids
+	kids map[string][]publicKey // several keys may share a kid
 }
 
-// publicKey is a key that is fixed to one algorithm.
+// publicKey is a key, and the tokens that it may verify.
 type publicKey struct {
-	algorithm string
-	key       jwt.VerificationKey
+	algorithms []string
+	key        jwt.VerificationKey
 	// issuer restricts the key to tokens of one issuer. Only key sets of Microsoft Entra contain such restrictions.
 	// Empty means any issuer.
 	issuer string
 }
 
-// parseJWKS returns the usable keys of a JWKS. Each key is fixed to one algorithm: the one in its member alg, or else
-// the default for its type. As RFC 7517, section 5 requires, it skips encryption keys, symmetric keys and unsupported
-// types. A set without a usable key is an error.
+// parseJWKS returns the usable keys of a JWKS. As RFC 7517, section 5 requires, it skips encryption keys, symmetric keys
+// and unsupported types. A set without a usable key is an error.
 func parseJWKS(raw []byte) (*keySet, error) {
 	members, err := keysIn(raw)
 	if err != nil {
@@ -80,22 +86,34 @@ func parseJWKS(raw []byte) (*keySet, error) {
 			skipped = append(skipped, fmt.Errorf("key %q: %w", marshal.KID, err))
 			continue
 		}
-		issuer, _ := marshal.Issuer.(string)
-		set.kids[marshal.KID] = append(set.kids[marshal.KID], publicKey{key.Marshal().ALG.String(), key.Key(), issuer})
-		set.singleKID = marshal.KID
+		key.issuer, _ = marshal.Issuer.(string)
+		set.kids[marshal.KID] = append(set.kids[marshal.KID], key)
 	}
 	if len(set.kids) == 0 {
 		return nil, fmt.Errorf("the key set has no usable key: %w", errors.Join(skipped...))
 	}
-	if len(set.kids) > 1 {
-		set.singleKID = ""
-	}
 	return set, nil
 }
 
-// has reports whether the set has a key for tokens with this kid, which is "" for a token without one.
-func (s *keySet) has(kid string) bool {
-	return s != nil && (len(s.kids[kid]) > 0 || kid == "" && s.singleKID != "")
+// named returns the keys that a token's header names. A token without a kid, for which the caller passes "", names the keys for its
+// algorithm if they all have the same kid.
+func (s *keySet) named(kid, algorithm string) (found []publicKey) {
+	if s == nil {
+		return nil
+	}
+	if kid != "" {
+		return s.kids[kid]
+	}
+	for _, keys := range s.kids {
+		if !slices.ContainsFunc(keys, func(k publicKey) bool { return slices.Contains(k.algorithms, algorithm) }) {
+			continue
+		}
+		if found != nil {
+			return nil
+		}
+		found = keys
+	}
+	return found
 }
 
 // size returns the number of keys.
@@ -104,17 +122,6 @@ func (s *keySet) size() (n int) {
 		n += len(keys)
 	}
 	return n
-}
-
-// candidates returns the keys with this kid that may verify a token with this algorithm and issuer.
-func (s *keySet) candidates(kid, algorithm, issuer string) jwt.VerificationKeySet {
-	var found jwt.VerificationKeySet
-	for _, key := range s.kids[kid] {
-		if key.algorithm == algorithm && key.mayVerify(issuer) {
-			found.Keys = append(found.Keys, key.key)
-		}
-	}
-	return found
 }
 
 // mayVerify reports whether the key may verify tokens of an issuer. Entra signs tokens of all tenants with keys from
@@ -157,59 +164,61 @@ func keysIn(raw []byte) ([]json.RawMessage, error) {
 	return doc.Keys, atLine(raw, err)
 }
 
-func usableKey(marshal jwkset.JWKMarshal) (jwkset.JWK, error) {
+func usableKey(marshal jwkset.JWKMarshal) (publicKey, error) {
 	if len(marshal.KID) > maxKidBytes {
-		return jwkset.JWK{}, errors.New("the kid is too long")
+		return publicKey{}, errors.New("the kid is too long")
 	}
 	if marshal.USE != "" && marshal.USE != jwkset.UseSig {
-		return jwkset.JWK{}, fmt.Errorf("the use %q is not supported", marshal.USE)
+		return publicKey{}, fmt.Errorf("the use %q is not supported", marshal.USE)
+	}
+	algorithms, err := algorithmsOf(marshal)
+	if err != nil {
+		return publicKey{}, err
 	}
 	// Remove the certificates: they are not needed, and the library would connect to the address in x5u.
 	marshal.X5U, marshal.X5C, marshal.X5T, marshal.X5TS256 = "", nil, "", ""
-	algorithm, err := pinnedAlgorithm(marshal)
-	if err != nil {
-		return jwkset.JWK{}, err
-	}
-	marshal.ALG = algorithm
+	marshal.ALG = jwkset.ALG(algorithms[0])
 	key, err := jwkset.NewJWKFromMarshal(marshal, jwkset.JWKMarshalOptions{}, jwkset.JWKValidateOptions{})
 	if err != nil {
-		return jwkset.JWK{}, err
+		return publicKey{}, err
 	}
 	switch public := key.Key().(type) {
 	case *rsa.PublicKey:
 		if bits := public.N.BitLen(); bits < minRSAKeyBits || bits > maxRSAKeyBits || public.E < 3 || public.E%2 == 0 {
-			return jwkset.JWK{}, fmt.Errorf("an RSA key of %d bits and exponent %d is not accepted", bits, public.E)
+			return publicKey{}, fmt.Errorf("an RSA key of %d bits and exponent %d is not accepted", bits, public.E)
 		}
-	case *ecdsa.PublicKey:
-		if public.Curve != elliptic.P256() {
-			return jwkset.JWK{}, errors.New("only the curve P-256 is accepted")
-		}
-	case ed25519.PublicKey:
+	case *ecdsa.PublicKey, ed25519.PublicKey:
 	default:
-		return jwkset.JWK{}, fmt.Errorf("type %T is not accepted", public)
+		return publicKey{}, fmt.Errorf("type %T is not accepted", public)
 	}
-	return key, nil
+	return publicKey{algorithms: algorithms, key: key.Key()}, nil
 }
 
-// pinnedAlgorithm returns the only algorithm with which a key may be used. RFC 8725, section 3.1 forbids using a key
-// with several algorithms. An RSA key without alg is fixed to RS256, which all issuers that omit alg use.
-func pinnedAlgorithm(marshal jwkset.JWKMarshal) (jwkset.ALG, error) {
-	var allowed []jwkset.ALG
+// algorithmsOf returns the algorithms with which a key may be used. Its curve or its member alg fixes it to one (RFC 8725, section
+// 3.1). An RSA key without alg gets all RSA algorithms, because providers such as oidc-provider let each client choose.
+func algorithmsOf(marshal jwkset.JWKMarshal) ([]string, error) {
+	var allowed []string
 	switch marshal.KTY {
 	case jwkset.KtyRSA:
-		allowed = []jwkset.ALG{jwkset.AlgRS256, jwkset.AlgPS256}
-	case jwkset.KtyEC:
-		allowed = []jwkset.ALG{jwkset.AlgES256}
-	case jwkset.KtyOKP:
-		allowed = []jwkset.ALG{jwkset.AlgEdDSA}
-		if marshal.ALG == algEd25519 {
-			marshal.ALG = jwkset.AlgEdDSA
+		allowed = rsaAlgorithms
+	case jwkset.KtyEC, jwkset.KtyOKP:
+		algorithm, known := curveAlgorithms[marshal.CRV]
+		if !known {
+			return nil, fmt.Errorf("the curve %q is not accepted", marshal.CRV)
 		}
+		allowed = []string{algorithm}
+	default:
+		return nil, fmt.Errorf("type %q is not accepted", marshal.KTY)
 	}
-	for _, algorithm := range allowed {
-		if marshal.ALG == "" || marshal.ALG == algorithm {
-			return algorithm, nil
-		}
+	named := marshal.ALG.String()
+	if named == algEd25519 {
+		named = "EdDSA"
 	}
-	return "", fmt.Errorf("type %q with algorithm %q is not accepted", marshal.KTY, marshal.ALG)
+	switch {
+	case named == "":
+		return allowed, nil
+	case slices.Contains(allowed, named):
+		return []string{named}, nil
+	}
+	return nil, fmt.Errorf("type %q with algorithm %q is not accepted", marshal.KTY, marshal.ALG)
 }

@@ -2,6 +2,8 @@ package auth
 
 import (
 	"bytes"
+	"crypto/ecdsa"
+	"crypto/elliptic"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -75,11 +77,11 @@ func TestJWKS_LoadsAndReloadsFile(t *testing.T) {
 	write := func(raw []byte) {
 		must.Do(t, os.WriteFile(path, raw, 0o600))
 	}
-	write(jwks(jwk("", testKeys()["es"], nil)))
+	write(jwks(jwk("", testKeys()["es"], nil), jwk("other", testKeys()["p384"], nil)))
 	logins := openTestLogins(t, func(c *LoginConfig) { c.Issuers[0].JWKSURL, c.Issuers[0].JWKSFile = "", path })
 	text := sign(t, jwt.SigningMethodES256, nil, goodClaims(), testKeys()["es"])
 	if _, err := logins.Verify(t.Context(), text); err != nil {
-		t.Errorf("a token without a kid and the only key without one: %v", err)
+		t.Errorf("a token without a kid, and the only key for its algorithm: %v", err)
 	}
 	write([]byte("broken"))
 	if err := logins.Reload(); err == nil {
@@ -147,6 +149,17 @@ func TestJWKS_SkipsUnusableKeys(t *testing.T) {
 	}
 }
 
+// Providers written in Java leave out leading zeros, which half of all P-521 coordinates have.
+func TestJWKS_AcceptsShortCoordinates(t *testing.T) {
+	key := must.Get(ecdsa.ParseRawPrivateKey(elliptic.P521(), append(make([]byte, 65), 1)))(t)
+	point := must.Get(key.PublicKey.Bytes())(t)
+	x := bytes.TrimLeft(point[1:67], "\x00")
+	l := openFiled(t, jwks(jwk("k", key, map[string]any{"x": b64(x)})), Issuer{Issuer: testIssuer})
+	if _, err := l.Verify(t.Context(), sign(t, jwt.SigningMethodES512, nil, goodClaims(), key)); err != nil || len(x) != 65 {
+		t.Errorf("%d bytes: %v", len(x), err)
+	}
+}
+
 func FuzzParseJWKS(f *testing.F) {
 	f.Add([]byte(`{"keys":[{"kty":"OKP","crv":"Ed25519","x":"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo","x5u":"http://127.0.0.1:1/"}]}`))
 	f.Add([]byte(`{"keys":[{"kty":"RSA","n":"AQAB","e":"AQAB"}]}`))
@@ -159,10 +172,10 @@ func FuzzParseJWKS(f *testing.F) {
 }
 
 func TestJWKS_TriesAllKeysWithSameID(t *testing.T) {
-	keys := testKeys()
+	keys, rs256 := testKeys(), map[string]any{"alg": "RS256"}
 	l := openTestLogins(t, nil)
 	l.serve(func(w http.ResponseWriter, _ *http.Request) {
-		w.Write(jwks(jwk("k", keys["rs"], nil), jwk("k", keys["ps"], nil), jwk("k", keys["es"], nil), jwk("other", keys["ed"], nil)))
+		w.Write(jwks(jwk("k", keys["rs"], rs256), jwk("k", keys["ps"], rs256), jwk("k", keys["es"], nil), jwk("other", keys["ed"], nil)))
 	})
 	for name, c := range map[string]struct {
 		method jwt.SigningMethod

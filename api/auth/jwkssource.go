@@ -66,10 +66,10 @@ func newKeySource(ctx context.Context, issuer Issuer, f fetcher, logger *slog.Lo
 	}
 }
 
-// lookup returns the issuer's key set for checking a token with this key id. If the current set does not contain the id, the
-// issuer may have a new key. Only a download that starts after this call can tell, so lookup waits for one. If none can start now,
+// lookup returns the issuer's key set for checking a token with this key id and algorithm. If the current set has no such key,
+// the issuer may have a new one. Only a download that starts after this call can tell, so lookup waits for one. If none can start now,
 // or if it fails, lookup returns session.ErrStaleNode. ctx limits the wait.
-func (s *keySource) lookup(ctx context.Context, kid string) (*keySet, error) {
+func (s *keySource) lookup(ctx context.Context, kid, algorithm string) (*keySet, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.issuer.JWKSFile != "" {
@@ -77,7 +77,7 @@ func (s *keySource) lookup(ctx context.Context, kid string) (*keySet, error) {
 	}
 	startedBefore, awaited := s.started, uint64(0)
 	for {
-		if s.set.has(kid) {
+		if s.set.named(kid, algorithm) != nil {
 			return s.set, nil
 		}
 		if s.succeeded > startedBefore {

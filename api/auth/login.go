@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -73,7 +74,7 @@ func OpenLogins(cfg LoginConfig) (*Logins, error) {
 		l.client.Transport = cfg.Transport
 	}
 	l.parser = jwt.NewParser(
-		jwt.WithValidMethods([]string{"RS256", "PS256", "ES256", "EdDSA"}),
+		jwt.WithValidMethods(allAlgorithms),
 		jwt.WithStrictDecoding(), jwt.WithJSONNumber(), jwt.WithoutClaimsValidation(),
 	)
 	for _, issuer := range cfg.Issuers {
@@ -171,7 +172,7 @@ func verificationError(err error) error {
 	case errors.Is(err, jwt.ErrTokenSignatureInvalid):
 		return invalid("the signature is invalid, or its algorithm is not accepted")
 	}
-	return invalid("the token cannot be verified: its algorithm must be RS256, PS256, ES256 or EdDSA, and match its key")
+	return invalid("the token cannot be verified: its algorithm must match its key, and be one of %s", strings.Join(allAlgorithms, ", "))
 }
 
 // issuerOf checks the header and returns the issuer that the token names. The signature is not verified yet.
@@ -212,19 +213,24 @@ func (i *tokenIssuer) key(ctx context.Context, token *jwt.Token) (any, error) {
 			return nil, invalid("the header kid must be a string of 1 to %d bytes", maxKidBytes)
 		}
 	}
-	set, err := i.source.lookup(ctx, kid)
+	algorithm := token.Method.Alg()
+	set, err := i.source.lookup(ctx, kid, algorithm)
 	if err != nil {
 		return nil, err
 	}
-	if kid == "" {
-		if set.singleKID == "" && len(set.kids) != 1 {
-			return nil, invalid("the token has no kid, but the issuer has several keys")
-		}
-		kid = set.singleKID
-	} else if len(set.kids[kid]) == 0 {
+	named := set.named(kid, algorithm)
+	switch {
+	case named == nil && kid == "":
+		return nil, invalid("the token has no kid, and the issuer has several keys for its algorithm, or none")
+	case named == nil:
 		return nil, invalid("the issuer has no key with the token's kid")
 	}
-	keys := set.candidates(kid, token.Method.Alg(), i.name)
+	var keys jwt.VerificationKeySet
+	for _, key := range named {
+		if slices.Contains(key.algorithms, algorithm) && key.mayVerify(i.name) {
+			keys.Keys = append(keys.Keys, key.key)
+		}
+	}
 	if len(keys.Keys) == 0 {
 		return nil, invalid("the token cannot be verified: the key is for another algorithm or another tenant")
 	}

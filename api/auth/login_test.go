@@ -48,8 +48,9 @@ var testKeys = sync.OnceValue(func() map[string]crypto.Signer {
 	weak, _ := rsa.GenerateKey(rand.Reader, 1024)
 	es, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	p384, _ := ecdsa.GenerateKey(elliptic.P384(), rand.Reader)
+	p521, _ := ecdsa.GenerateKey(elliptic.P521(), rand.Reader)
 	_, ed, _ := ed25519.GenerateKey(rand.Reader)
-	return map[string]crypto.Signer{"rs": rs, "ps": ps, "weak": weak, "es": es, "p384": p384, "ed": ed}
+	return map[string]crypto.Signer{"rs": rs, "ps": ps, "weak": weak, "es": es, "p384": p384, "p521": p521, "ed": ed}
 })
 
 func b64(raw []byte) string { return base64.RawURLEncoding.EncodeToString(raw) }
@@ -87,7 +88,10 @@ func allKeys() []byte {
 		jwk("ed-bare", keys["ed"], nil),
 		jwk("ed25519", keys["ed"], map[string]any{"alg": "Ed25519"}),
 		jwk("weak", keys["weak"], nil),
+		jwk("rs512", keys["rs"], map[string]any{"alg": "RS512"}),
 		jwk("p384", keys["p384"], nil),
+		jwk("p384-as-256", keys["p384"], map[string]any{"alg": "ES256"}),
+		jwk("p521", keys["p521"], map[string]any{"alg": "ES512"}),
 		jwk("enc", keys["rs"], map[string]any{"use": "enc"}),
 		map[string]any{"kid": "oct", "kty": "oct", "k": b64([]byte("0123456789abcdef0123456789abcdef")), "alg": "HS256"},
 	)
@@ -161,7 +165,14 @@ func TestVerify_AcceptsEachAlgorithm(t *testing.T) {
 	}{
 		{jwt.SigningMethodRS256, "rs", "rs"},
 		{jwt.SigningMethodRS256, "rs-bare", "rs"},
+		{jwt.SigningMethodRS384, "rs-bare", "rs"},
+		{jwt.SigningMethodRS512, "rs512", "rs"},
 		{jwt.SigningMethodPS256, "ps", "ps"},
+		{jwt.SigningMethodPS256, "rs-bare", "rs"},
+		{jwt.SigningMethodPS384, "rs-bare", "rs"},
+		{jwt.SigningMethodPS512, "rs-bare", "rs"},
+		{jwt.SigningMethodES384, "p384", "p384"},
+		{jwt.SigningMethodES512, "p521", "p521"},
 		{jwt.SigningMethodES256, "es", "es"},
 		{jwt.SigningMethodEdDSA, "ed", "ed"},
 		{jwt.SigningMethodEdDSA, "ed25519", "ed"},
@@ -231,11 +242,11 @@ func TestVerify_RejectsForgedTokens(t *testing.T) {
 		"HS256 with the DER": sign(t, jwt.SigningMethodHS256, map[string]any{"kid": "rs"}, goodClaims(), publicPEM),
 		"HS256 with oct":     sign(t, jwt.SigningMethodHS256, map[string]any{"kid": "oct"}, goodClaims(), []byte("0123456789abcdef0123456789abcdef")),
 		"PS256 on RS256":     sign(t, jwt.SigningMethodPS256, map[string]any{"kid": "rs"}, goodClaims(), keys["rs"]),
-		"PS256 on bare RSA":  sign(t, jwt.SigningMethodPS256, map[string]any{"kid": "rs-bare"}, goodClaims(), keys["rs"]),
+		"HS256 on bare RSA":  sign(t, jwt.SigningMethodHS256, map[string]any{"kid": "rs-bare"}, goodClaims(), asPEM),
 		"RS256 on PS256":     sign(t, jwt.SigningMethodRS256, map[string]any{"kid": "ps"}, goodClaims(), keys["ps"]),
-		"RS512":              sign(t, jwt.SigningMethodRS512, map[string]any{"kid": "rs"}, goodClaims(), keys["rs"]),
+		"RS512 on RS256":     sign(t, jwt.SigningMethodRS512, map[string]any{"kid": "rs"}, goodClaims(), keys["rs"]),
 		"ES256 on RSA kid":   sign(t, jwt.SigningMethodES256, map[string]any{"kid": "rs"}, goodClaims(), keys["es"]),
-		"ES384":              sign(t, jwt.SigningMethodES384, map[string]any{"kid": "p384"}, goodClaims(), keys["p384"]),
+		"ES384 on ES256":     sign(t, jwt.SigningMethodES384, map[string]any{"kid": "p384-as-256"}, goodClaims(), keys["p384"]),
 		"weak RSA":           sign(t, jwt.SigningMethodRS256, map[string]any{"kid": "weak"}, goodClaims(), keys["weak"]),
 		"encryption key":     sign(t, jwt.SigningMethodRS256, map[string]any{"kid": "enc"}, goodClaims(), keys["rs"]),
 		"no kid of several":  sign(t, jwt.SigningMethodRS256, nil, goodClaims(), keys["rs"]),

@@ -116,7 +116,7 @@ func (c *localChecks) logins(ctx context.Context) []health.Finding {
 	}
 	for _, set := range logins.KeySets(ctx) {
 		if set.Err != nil {
-			remedy := "check what this address returns: it must be the provider's key set, with a key for RS256, PS256, ES256, or EdDSA"
+			remedy := "check what this address returns: it must be the provider's key set, with an RSA, EC, or Ed25519 key for signatures"
 			if _, unreachable := errors.AsType[*url.Error](set.Err); unreachable {
 				remedy = "allow this machine to connect to it, or set --provider-internal-url if it needs another address"
 			}
