@@ -33,7 +33,7 @@
 //   - A key that the cluster has revoked is rejected although the file has it. Once the cluster has created or revoked a key, a
 //     node that cannot prove that it is up to date accepts no key, only requests that are signed with the cluster key.
 //     Neither does a node that is still joining, because it doesn't know yet whether the cluster has.
-//   - If a file cannot be read or parsed, the keys loaded before remain valid.
+//   - If a file cannot be read or parsed, the keys loaded before remain valid. An empty JWKS replaces them.
 //   - A JWT brings no key of its own, and can use only an algorithm that the issuer's key set allows for its key.
 //     The headers jwk, jku, x5u and x5c are ignored.
 //   - A caller cannot choose which addresses this package connects to, nor how often: only the issuer's discovery

@@ -2,6 +2,7 @@ package auth
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/ed25519"
 	"crypto/rsa"
@@ -37,6 +38,8 @@ var (
 	allAlgorithms   = slices.Concat(rsaAlgorithms, slices.Sorted(maps.Values(curveAlgorithms)))
 )
 
+var errNotForSignatures = errors.New("its key_ops has neither verify nor sign")
+
 func init() {
 	jwt.RegisterSigningMethod(algEd25519, func() jwt.SigningMethod { return jwt.SigningMethodEdDSA })
 }
@@ -44,6 +47,8 @@ func init() {
 // keySet is a loaded JWKS. It is immutable: a refresh creates a new one.
 type keySet struct {
 	kids map[string][]publicKey // several keys may share a kid
+	// unusable says why the set has no keys. It is nil if there are some.
+	unusable error
 }
 
 // publicKey is a key, and the tokens that it may verify.
@@ -56,9 +61,9 @@ type publicKey struct {
 }
 
 // parseJWKS returns the usable keys of a JWKS. As RFC 7517, section 5 requires, it skips encryption keys, symmetric keys
-// and unsupported types. A set without a usable key is an error.
+// and unsupported types. A set without a usable key is no error, because an issuer may have withdrawn its only key.
 func parseJWKS(raw []byte) (*keySet, error) {
-	members, err := keysIn(raw)
+	members, isSet, err := keysIn(raw)
 	if err != nil {
 		return nil, fmt.Errorf("parse key set: %w", err)
 	}
@@ -89,8 +94,12 @@ func parseJWKS(raw []byte) (*keySet, error) {
 		key.issuer, _ = marshal.Issuer.(string)
 		set.kids[marshal.KID] = append(set.kids[marshal.KID], key)
 	}
-	if len(set.kids) == 0 {
-		return nil, fmt.Errorf("the key set has no usable key: %w", errors.Join(skipped...))
+	if len(set.kids) > 0 {
+		return set, nil
+	}
+	set.unusable = fmt.Errorf("the key set has no usable key: %w", cmp.Or(errors.Join(skipped...), errors.New("it is empty")))
+	if !isSet && !errors.Is(set.unusable, errNotForSignatures) { // any JSON may look like this, such as an error message
+		return nil, set.unusable
 	}
 	return set, nil
 }
@@ -141,27 +150,26 @@ func tenantPartOf(issuer string) string {
 }
 
 // keysIn returns the keys in a JWKS. It also accepts a single JWK and a JSON array of JWKs, because key generators
-// print these forms.
-func keysIn(raw []byte) ([]json.RawMessage, error) {
+// print these forms. isSet is true only for an object with the array "keys".
+func keysIn(raw []byte) (keys []json.RawMessage, isSet bool, err error) {
 	raw = textfile.Decode(raw)
 	start := bytes.TrimSpace(raw)
 	if bytes.HasPrefix(start, []byte("-----BEGIN")) {
-		return nil, errors.New("this is a PEM file, but a JSON Web Key Set is required: {\"keys\":[…]}")
+		return nil, false, errors.New("this is a PEM file, but a JSON Web Key Set is required: {\"keys\":[…]}")
 	}
 	if bytes.HasPrefix(start, []byte("[")) {
-		var list []json.RawMessage
-		err := json.Unmarshal(raw, &list)
-		return list, atLine(raw, err)
+		err := json.Unmarshal(raw, &keys)
+		return keys, false, atLine(raw, err)
 	}
 	var doc struct {
 		Keys []json.RawMessage `json:"keys"`
 		Type string            `json:"kty"`
 	}
-	err := json.Unmarshal(raw, &doc)
+	err = json.Unmarshal(raw, &doc)
 	if err == nil && doc.Keys == nil && doc.Type != "" {
-		return []json.RawMessage{raw}, nil
+		return []json.RawMessage{raw}, false, nil
 	}
-	return doc.Keys, atLine(raw, err)
+	return doc.Keys, doc.Keys != nil, atLine(raw, err)
 }
 
 func usableKey(marshal jwkset.JWKMarshal) (publicKey, error) {
@@ -170,6 +178,9 @@ func usableKey(marshal jwkset.JWKMarshal) (publicKey, error) {
 	}
 	if marshal.USE != "" && marshal.USE != jwkset.UseSig {
 		return publicKey{}, fmt.Errorf("the use %q is not supported", marshal.USE)
+	}
+	if ops := marshal.KEYOPS; len(ops) > 0 && !slices.Contains(ops, jwkset.KeyOpsVerify) && !slices.Contains(ops, jwkset.KeyOpsSign) {
+		return publicKey{}, errNotForSignatures
 	}
 	algorithms, err := algorithmsOf(marshal)
 	if err != nil {

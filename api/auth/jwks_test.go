@@ -6,6 +6,7 @@ import (
 	"crypto/elliptic"
 	"encoding/json"
 	"errors"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -38,7 +39,8 @@ func TestJWKS_FailedDownloadDoesNotInvalidateLogins(t *testing.T) {
 		"gone":       func(w http.ResponseWriter, _ *http.Request) { http.NotFound(w, nil) },
 		"down":       func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "down", http.StatusBadGateway) },
 		"not JSON":   func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte("<html>")) },
-		"empty":      func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte(`{"keys":[]}`)) },
+		"a message":  func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte(`{"keys":null,"message":"maintenance"}`)) },
+		"messages":   func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte(`[{"message":"maintenance"}]`)) },
 		"redirected": func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, elsewhere.URL, http.StatusFound) },
 		"circular":   func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/jwks", http.StatusFound) },
 		"huge": func(w http.ResponseWriter, _ *http.Request) {
@@ -69,6 +71,62 @@ func TestJWKS_FailedDownloadDoesNotInvalidateLogins(t *testing.T) {
 	}
 	if n := followed.Load(); n != 0 {
 		t.Errorf("%d connections to where the issuer redirects", n)
+	}
+}
+
+func TestJWKS_SetWithoutUsableKeyReplacesOldOne(t *testing.T) {
+	withOps := func(ops ...string) map[string]any {
+		return jwk("rs", testKeys()["rs"], map[string]any{"key_ops": append([]string{}, ops...)})
+	}
+	for name, c := range map[string]struct {
+		published []byte
+		works     bool
+	}{
+		"no keys":                    {[]byte(`{"keys":[]}`), false},
+		"a weak key":                 {jwks(jwk("rs", testKeys()["weak"], nil)), false},
+		"a key for encryption":       {jwks(withOps("encrypt")), false},
+		"the same, outside of a set": {must.Get(json.Marshal(withOps("encrypt")))(t), false},
+		"a key for verifying":        {jwks(withOps("encrypt", "verify")), true},
+		"a key for signing":          {jwks(withOps("sign")), true},
+		"an empty key_ops":           {jwks(withOps()), true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var log strings.Builder
+			path := filepath.Join(t.TempDir(), "jwks.json")
+			fromFile := func(c *LoginConfig) {
+				c.Issuers[0].JWKSURL, c.Issuers[0].JWKSFile, c.Logger = "", path, slog.New(slog.NewTextHandler(&log, nil))
+			}
+			must.Do(t, os.WriteFile(path, allKeys(), 0o600))
+			reloaded, downloaded := openTestLogins(t, fromFile), openTestLogins(t, nil)
+			good := signRS(t, goodClaims())
+			publish := func(keys []byte) {
+				must.Do(t, os.WriteFile(path, keys, 0o600))
+				must.Do(t, reloaded.Reload())
+				downloaded.serve(func(w http.ResponseWriter, _ *http.Request) { w.Write(keys) })
+				downloaded.issuers[0].source.loaded = time.Time{}
+				downloaded.issuers[0].source.renew(t.Context())
+			}
+			publish(allKeys())
+			publish(c.published)
+			want := session.CodeStaleNode
+			if c.works {
+				want = ""
+			}
+			for from, l := range map[string]opened{"a reload": reloaded, "a download": downloaded, "a start": openTestLogins(t, fromFile)} {
+				_, login := l.Verify(t.Context(), good)
+				_, logout := l.VerifyLogout(t.Context(), signLogout(t, "", goodLogout()))
+				state := l.KeySets(t.Context())[0]
+				if session.CodeOf(login) != want || session.CodeOf(logout) != want || (state.Err == nil) != c.works {
+					t.Errorf("after %s: %v, %v, %+v", from, login, logout, state)
+				}
+			}
+			if strings.Contains(log.String(), "has no usable key") == c.works {
+				t.Errorf("the log says %q", &log)
+			}
+			publish(allKeys())
+			must.Get(reloaded.Verify(t.Context(), good))(t)
+			must.Get(downloaded.Verify(t.Context(), good))(t)
+		})
 	}
 }
 
@@ -165,8 +223,8 @@ func FuzzParseJWKS(f *testing.F) {
 	f.Add([]byte(`{"keys":[{"kty":"RSA","n":"AQAB","e":"AQAB"}]}`))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		set, err := parseJWKS(raw)
-		if err == nil && len(set.kids) == 0 {
-			t.Error("a set without keys")
+		if err == nil && (len(set.kids) == 0) != (set.unusable != nil) {
+			t.Errorf("%d keys, and the error %v", set.size(), set.unusable)
 		}
 	})
 }

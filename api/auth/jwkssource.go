@@ -45,7 +45,7 @@ type keySource struct {
 	mu        sync.Mutex
 	closed    bool
 	set       *keySet                       // nil before the first successful download
-	from      string                        // address of the current set
+	from      string                        // address or file of the current set
 	ignored   string                        // why the last download did not use the discovery document
 	loaded    time.Time                     // time of the last successful download, by the monotonic clock
 	downloads *rate.Limiter                 // limits how often a download starts
@@ -194,7 +194,8 @@ func (s *keySource) store(found fetchResult, err error) {
 		}
 		return
 	}
-	s.set, s.from, s.loaded, s.succeeded = found.set, found.from, time.Now(), s.started
+	s.replace(found.set, found.from)
+	s.loaded, s.succeeded = time.Now(), s.started
 	ignored := ""
 	if found.ignored != nil {
 		ignored = found.ignored.Error()
@@ -203,6 +204,15 @@ func (s *keySource) store(found fetchResult, err error) {
 		s.logger.Warn("a login key set was downloaded without using the discovery document", "issuer", s.issuer.Issuer, "url", found.from, "error", ignored)
 	}
 	s.ignored = ignored
+}
+
+// replace puts a key set in use. The caller holds s.mu.
+func (s *keySource) replace(set *keySet, from string) {
+	if set.unusable != nil && (s.set == nil || s.set.unusable == nil) {
+		s.logger.Warn("a login key set has no usable key, so the issuer's logins and logouts get 503", "issuer", s.issuer.Issuer,
+			"from", from, "error", set.unusable, "do", "add the issuer's public key for signatures to that key set")
+	}
+	s.set, s.from = set, from
 }
 
 // reload reads the key set from its file again. After an error the old set remains in use.
@@ -220,6 +230,6 @@ func (s *keySource) reload() error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.set = set
+	s.replace(set, s.issuer.JWKSFile)
 	return nil
 }

@@ -11,7 +11,7 @@ type KeySetState struct {
 	Issuer string
 	From   string // file or address
 	Keys   int    // number of usable keys
-	Err    error  // why there is no key set
+	Err    error  // why there is no usable key
 	// Ignored says what was wrong with the issuer's discovery document. It is nil if the document was used, does not
 	// exist or is not needed.
 	Ignored error
@@ -25,7 +25,7 @@ func (l *Logins) KeySets(ctx context.Context) []KeySetState {
 		found, err := issuer.source.fetchNow(ctx)
 		state := KeySetState{Issuer: issuer.Issuer.Issuer, From: found.from, Err: err, Ignored: found.ignored}
 		if err == nil {
-			state.Keys = found.set.size()
+			state.Keys, state.Err = found.set.size(), found.set.unusable
 		}
 		states = append(states, state)
 	}

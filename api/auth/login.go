@@ -220,6 +220,8 @@ func (i *tokenIssuer) key(ctx context.Context, token *jwt.Token) (any, error) {
 	}
 	named := set.named(kid, algorithm)
 	switch {
+	case set.unusable != nil:
+		return nil, session.ErrStaleNode.With("the issuer's key set has no usable key: run holdfast doctor on the node")
 	case named == nil && kid == "":
 		return nil, invalid("the token has no kid, and the issuer has several keys for its algorithm, or none")
 	case named == nil:

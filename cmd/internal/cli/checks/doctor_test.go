@@ -145,6 +145,9 @@ func TestDoctor_FindsLocalProblems(t *testing.T) {
 			t.Cleanup(page.Close)
 			c.cfg.JWTJWKSFile, c.cfg.JWTJWKSURL = nil, []string{page.URL}
 		}, health.Bad, "logins", "check what this address returns"},
+		{"a file without the issuer's keys", func(t *testing.T, c *localChecks) {
+			write(t, c.cfg.JWTJWKSFile[0], `{"keys":[]}`, 0o600)
+		}, health.Bad, "logins", "no usable key"},
 		{"an issuer without its slash", func(t *testing.T, c *localChecks) {
 			keys := must.Get(os.ReadFile(c.cfg.JWTJWKSFile[0]))(t)
 			var issuer *httptest.Server

@@ -93,7 +93,7 @@ func (c *localChecks) validity(subject, file string, cert *x509.Certificate) hea
 
 // logins fetches the key sets of all login issuers. Users of an issuer whose keys are missing cannot log in.
 func (c *localChecks) logins(ctx context.Context) []health.Finding {
-	if len(c.cfg.JWTIssuer) == 0 {
+	if len(c.cfg.JWTIssuer) == 0 && c.cfg.AuthOIDCIssuer == "" {
 		return nil
 	}
 	cfg, err := c.cfg.Logins()
@@ -109,19 +109,19 @@ func (c *localChecks) logins(ctx context.Context) []health.Finding {
 	defer cancel()
 	var found []health.Finding
 	for _, issuer := range cfg.Issuers {
-		if issuer.OmitsAuthTime() {
+		if issuer.OmitsAuthTime() && !issuer.LogoutOnly {
 			found = append(found, health.Warning("logins", "add a claim with the time and name it in --jwt-auth-time-claim, as docs/logins.md describes",
 				"access tokens of %s do not say when users authenticated: a recent token counts as a recent login", issuer.Issuer))
 		}
 	}
 	for _, set := range logins.KeySets(ctx) {
 		if set.Err != nil {
-			remedy := "check what this address returns: it must be the provider's key set, with an RSA, EC, or Ed25519 key for signatures"
+			remedy := "check what this address returns, or the file contains: it must be the provider's key set, with an RSA, EC, or Ed25519 key for signatures"
 			if _, unreachable := errors.AsType[*url.Error](set.Err); unreachable {
 				remedy = "allow this machine to connect to it, or set --provider-internal-url if it needs another address"
 			}
 			found = append(found, health.Failure("logins", remedy+": until then logins of this issuer get 503",
-				"the keys of %s cannot be downloaded from %s: %v", set.Issuer, set.From, set.Err))
+				"the keys of %s cannot be loaded from %s: %v", set.Issuer, set.From, set.Err))
 			continue
 		}
 		if set.Ignored != nil {

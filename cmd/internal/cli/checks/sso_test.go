@@ -41,6 +41,15 @@ func TestDoctor_ChecksConsoleProvider(t *testing.T) {
 	}
 }
 
+func TestDoctor_ChecksKeysForForwardAuth(t *testing.T) {
+	provider := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"keys":[]}`) }))
+	defer provider.Close()
+	checks := &localChecks{cfg: config.Config{AuthOIDCIssuer: provider.URL, AuthOIDCClientID: "wiki"}}
+	if found := checks.logins(t.Context()); len(found) != 1 || !strings.Contains(found[0].Text, "no usable key") {
+		t.Errorf("%+v", found)
+	}
+}
+
 func TestDoctor_FindsWrongSecretAndMissingLogout(t *testing.T) {
 	var provider *httptest.Server
 	provider = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
