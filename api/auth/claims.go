@@ -57,7 +57,7 @@ func (l *Logins) checkTimes(claims jwt.MapClaims) (issued, expires time.Time, er
 // dateClaim returns the time in a claim. Its format is a NumericDate (RFC 7519, section 2): seconds since 1970, which
 // may have a fraction.
 func dateClaim(claims jwt.MapClaims, name string) (at time.Time, there bool, err error) {
-	value, there := claims[name]
+	value, there := findClaim(claims, name)
 	if !there {
 		return time.Time{}, false, nil
 	}
@@ -87,9 +87,9 @@ func (l *Login) readAuthentication(claims jwt.MapClaims, from *Issuer) {
 	if l.readAuthTime(claims, from.AuthTimeClaim); !l.HasAuthTime {
 		l.readAuthTime(claims, "auth_time")
 	}
-	methods := claims["amr"]
-	if named, there := claims[from.MethodsClaim]; there {
-		methods = named
+	methods, there := findClaim(claims, from.MethodsClaim)
+	if !there {
+		methods = claims["amr"]
 	}
 	values, _ := methods.([]any)
 	if one, ok := methods.(string); ok {
@@ -117,9 +117,10 @@ func (l *Login) readAuthentication(claims jwt.MapClaims, from *Issuer) {
 // into a claim. Nobody logs in after the token is issued, so a later date counts as that time.
 func (l *Login) readAuthTime(claims jwt.MapClaims, name string) {
 	at, there, err := dateClaim(claims, name)
-	if text, ok := claims[name].(string); ok {
+	value, _ := findClaim(claims, name)
+	if text, ok := value.(string); ok {
 		at, err = time.Parse(time.RFC3339, text)
-	} else if number, ok := claims[name].(json.Number); ok && err != nil {
+	} else if number, ok := value.(json.Number); ok && err != nil {
 		var millis int64
 		millis, err = number.Int64()
 		at = time.UnixMilli(millis).UTC()
@@ -141,8 +142,32 @@ func (l *Login) readAuthTime(claims jwt.MapClaims, name string) {
 // textClaim reads an optional string claim. It must be valid UTF-8 without control characters and must not be longer
 // than the given limit in bytes.
 func textClaim(claims jwt.MapClaims, name string, limit int) (string, error) {
-	value, there := claims[name]
-	if !there || value == nil {
+	value, _ := findClaim(claims, name)
+	return claimText(value, name, limit)
+}
+
+// tenantClaim reads the optional claim with the tenant id. That may also be a number, or the only element of a list, as in
+// Keycloak's claim organization.
+func tenantClaim(claims jwt.MapClaims, name string) (string, error) {
+	value, _ := findClaim(claims, name)
+	if list, ok := value.([]any); ok {
+		if len(list) == 0 {
+			return "", nil
+		}
+		if len(list) > 1 {
+			return "", invalid("the claim %s must be one tenant, but lists %d: have the user choose one at the provider", name, len(list))
+		}
+		value = list[0]
+	}
+	if number, ok := value.(json.Number); ok {
+		value = number.String()
+	}
+	return claimText(value, name, session.MaxTenantIDBytes)
+}
+
+// claimText is textClaim for the value of a claim, which is nil if the claim is missing.
+func claimText(value any, name string, limit int) (string, error) {
+	if value == nil {
 		return "", nil
 	}
 	text, ok := value.(string)

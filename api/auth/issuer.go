@@ -49,7 +49,8 @@ type Issuer struct {
 	// UserPrefix is put before the claim sub to form the user id. With several issuers, each needs a prefix, and no
 	// prefix may begin with another one. Otherwise, two subjects could get the same user id.
 	UserPrefix string
-	// TenantClaim is the name of the claim with the tenant id. If it is empty, sessions have no tenant.
+	// TenantClaim is the name of the claim with the tenant id. If it is empty, sessions have no tenant. This name and the
+	// following ones may lead into an object, as findClaim describes.
 	TenantClaim string
 	// Some providers cannot send the claims auth_time, acr and amr. These fields name the claims that have their content
 	// instead. A token without a time counts as a login at the time when it was issued. If AuthTimeClaim is set, the time

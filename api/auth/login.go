@@ -50,8 +50,9 @@ type Logins struct {
 
 type trustedIssuer struct {
 	Issuer
-	source  *keySource
-	without sync.Once // logs that tokens do not say when users authenticated
+	source *keySource
+	// Each of these logs that tokens lack a claim.
+	withoutTime, withoutTenant sync.Once
 }
 
 // tokenIssuer is the issuer that a token names.
@@ -311,8 +312,11 @@ func (l *Logins) describe(login *Login, issuer *tokenIssuer, claims jwt.MapClaim
 		return err
 	}
 	if issuer.TenantClaim != "" {
-		if login.TenantID, err = textClaim(claims, issuer.TenantClaim, session.MaxTenantIDBytes); err != nil {
+		if login.TenantID, err = tenantClaim(claims, issuer.TenantClaim); err != nil {
 			return err
+		}
+		if login.TenantID == "" {
+			issuer.warnWithoutTenant(l.cfg.Logger)
 		}
 	}
 	login.readAuthentication(claims, &issuer.Issuer)
@@ -325,10 +329,18 @@ func (l *Logins) describe(login *Login, issuer *tokenIssuer, claims jwt.MapClaim
 	return nil
 }
 
+func (i *trustedIssuer) warnWithoutTenant(log *slog.Logger) {
+	i.withoutTenant.Do(func() {
+		log.Warn("a JWT of this issuer lacks the claim of --jwt-tenant-claim: its session has no tenant, so no tenant's logout ends it",
+			"until", "restart", "issuer", i.Issuer.Issuer, "claim", i.TenantClaim,
+			"do", "if every user has a tenant, correct the flag, or make the provider put the claim into the token")
+	})
+}
+
 // warnWithoutTime is called for a token that does not say when the user authenticated. Some providers leave the time only out of
 // tokens that they issue for a refresh token.
 func (i *trustedIssuer) warnWithoutTime(log *slog.Logger) {
-	i.without.Do(func() {
+	i.withoutTime.Do(func() {
 		if i.AuthTimeClaim != "" {
 			log.Warn("a login JWT of this issuer lacks the claim of --jwt-auth-time-claim: if it comes from a refresh token, it undoes a log out everywhere", "until", "restart",
 				"issuer", i.Issuer.Issuer, "claim", i.AuthTimeClaim, "do", "add the claim to refreshed tokens, too, or revoke the refresh tokens of users who log out everywhere")

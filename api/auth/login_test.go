@@ -13,6 +13,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"encoding/pem"
+	"log/slog"
 	"maps"
 	"math/big"
 	"net/http"
@@ -348,8 +349,6 @@ func TestVerify_ChecksClaims(t *testing.T) {
 		{"sub with a line feed", "sub", "a\nb", false},
 		{"sub too long for a user", "sub", strings.Repeat("a", 257), false},
 		{"sid a number", "sid", 5, false},
-		{"tenant a list", "org_id", []string{"a"}, false},
-		{"tenant missing", "org_id", drop, true},
 		{"events there", "events", map[string]any{}, false},
 	} {
 		claims := goodClaims()
@@ -364,6 +363,39 @@ func TestVerify_ChecksClaims(t *testing.T) {
 		}
 		if c.ok && c.claim != "iat" && login.IssuedAt != testNow.Add(-time.Minute) || login.IssuedAt.Nanosecond() != 0 {
 			t.Errorf("%s: issued at %s", c.name, login.IssuedAt)
+		}
+	}
+}
+
+func TestVerify_ReadsTenant(t *testing.T) {
+	const rejected = "rejected"
+	for claim, want := range map[string]string{
+		`{"id":"acme"}`:             "acme",
+		`{"id":["acme"]}`:           "acme",
+		`{"id":9007199254740993}`:   "9007199254740993",
+		`{"id":[42]}`:               "42",
+		`{"id":[]}`:                 "",
+		`{"id":null}`:               "",
+		`"acme"`:                    "",
+		`{"id":["acme","initech"]}`: rejected,
+		`{"id":true}`:               rejected,
+		`{"id":["a\nb"]}`:           rejected,
+	} {
+		var log strings.Builder
+		logins := openTestLogins(t, func(c *LoginConfig) {
+			c.Issuers[0].TenantClaim, c.Logger = "o.id", slog.New(slog.NewTextHandler(&log, nil))
+		})
+		text := signRS(t, changed(jwt.MapClaims{"o": json.RawMessage(claim)}))
+		for range 2 {
+			login, err := logins.Verify(t.Context(), text)
+			if want == rejected {
+				demandRejection(t, claim, err, "the claim o.id must be")
+			} else if err != nil || login.TenantID != want {
+				t.Errorf("%s: tenant %q, %v", claim, login.TenantID, err)
+			}
+		}
+		if warnings := strings.Count(log.String(), "--jwt-tenant-claim"); warnings > 1 || (warnings == 1) != (want == "") {
+			t.Errorf("%s: the log says %q", claim, &log)
 		}
 	}
 }
@@ -503,11 +535,13 @@ func TestLogin_ReadsAuthTimeLevelAndMethods(t *testing.T) {
 		{"Supabase", `{"aal":"aal2","amr":[{"method":"totp","timestamp":300},{"method":"password","timestamp":200}]}`, "aal2", "totp password", 300},
 		{"auth_time beside timestamps", `{"amr":[{"method":"totp","timestamp":300}],"auth_time":100}`, "", "totp", 100},
 		{"a text", `{"auth_time":"1970-01-01T01:01:40.5+01:00"}`, "", "", 100},
-		{"milliseconds", `{"https://a/at":1700000000000}`, "", "", 1_700_000_000},
+		{"milliseconds", `{"https://a/x.at":1700000000000}`, "", "", 1_700_000_000},
 		{"after the token", `{"auth_time":3000000000}`, "", "", 2_000_000_000},
 		{"a negative time", `{"auth_time":-5}`, "", "", 0},
-		{"claims of a name of their own", `{"https://a/at":100,"https://a/acr":"aal2","https://a/amr":["pwd","mfa"]}`, "aal2", "pwd mfa", 100},
-		{"both names", `{"https://a/at":100,"https://a/acr":"aal2","https://a/amr":["pwd"],"auth_time":200,"acr":"aal1","amr":["otp"]}`, "aal2", "pwd", 100},
+		{"claims of a name of their own", `{"https://a/x.at":100,"https://a/x.acr":"aal2","https://a/x.amr":["pwd","mfa"]}`, "aal2", "pwd mfa", 100},
+		{"nested claims", `{"https://a/x":{"at":100,"acr":"aal2","amr":["pwd"]}}`, "aal2", "pwd", 100},
+		{"a nested text", `{"https://a/x":{"at":"1970-01-01T00:01:40Z"}}`, "", "", 100},
+		{"both names", `{"https://a/x.at":100,"https://a/x.acr":"aal2","https://a/x.amr":["pwd"],"auth_time":200,"acr":"aal1","amr":["otp"]}`, "aal2", "pwd", 100},
 	} {
 		decoder := json.NewDecoder(strings.NewReader(c.claims))
 		decoder.UseNumber()
@@ -515,7 +549,7 @@ func TestLogin_ReadsAuthTimeLevelAndMethods(t *testing.T) {
 		must.Do(t, decoder.Decode(&claims))
 		issued := time.Unix(50, 0)
 		login := Login{AuthTime: issued, IssuedAt: time.Unix(2_000_000_000, 0)}
-		login.readAuthentication(claims, &Issuer{AuthTimeClaim: "https://a/at", LevelClaim: "https://a/acr", MethodsClaim: "https://a/amr"})
+		login.readAuthentication(claims, &Issuer{AuthTimeClaim: "https://a/x.at", LevelClaim: "https://a/x.acr", MethodsClaim: "https://a/x.amr"})
 		want := issued
 		if c.at != 0 {
 			want = time.Unix(c.at, 0)

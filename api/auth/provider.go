@@ -13,8 +13,6 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 	"golang.org/x/oauth2"
-
-	"github.com/holdfastdb/holdfast/session"
 )
 
 const (
@@ -249,7 +247,7 @@ func (p *Provider) Names(who Identity) (user, tenant string, err error) {
 	if user, err = (&tokenIssuer{trustedIssuer: issuer}).userID(who.Subject); err != nil || issuer.TenantClaim == "" {
 		return user, "", err
 	}
-	tenant, err = textClaim(who.claims, issuer.TenantClaim, session.MaxTenantIDBytes)
+	tenant, err = tenantClaim(who.claims, issuer.TenantClaim)
 	return user, tenant, err
 }
 
