@@ -103,7 +103,7 @@ func (p *program) initNode(ctx context.Context, i *initFlags) error {
 // printVariables prints the application's variables. They are usually appended to a file, whose last line may lack its newline.
 func (p *program) printVariables(addr, key string) error {
 	appends := setup.InImage() // a container sees only a pipe
-	if file, ok := p.stdout.(*os.File); ok {
+	if file, ok := output.FileOf(p.stdout); ok {
 		if stat, err := file.Stat(); err == nil && stat.Mode().IsRegular() {
 			appends = appends || stat.Size() > 0
 			if stat.Mode()&0o044 != 0 {

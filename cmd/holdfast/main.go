@@ -39,6 +39,8 @@ func (p *program) console() output.Console { return output.Console{Out: p.stdout
 
 // main runs the command that the arguments name, and returns the exit code.
 func (p *program) main(ctx context.Context, args []string) int {
+	stdout := &output.CheckedWriter{W: p.stdout}
+	p.stdout = stdout
 	root := p.root()
 	root.SetArgs(args)
 	root.SetOut(p.stdout)
@@ -46,6 +48,9 @@ func (p *program) main(ctx context.Context, args []string) int {
 	cmd, err := unknownCommand(root, args)
 	if err == nil {
 		cmd, err = root.ExecuteContextC(ctx)
+	}
+	if err == nil && stdout.Err() != nil {
+		err = fmt.Errorf("the command has finished, but its output is incomplete: %w", stdout.Err())
 	}
 	if code, ends := errors.AsType[exitError](err); ends {
 		return int(code)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/internal/testing/needed"
 )
 
@@ -92,4 +93,20 @@ func mode(ts *testscript.TestScript, neg bool, args []string) {
 
 func octal(mode uint32) string {
 	return string([]byte{'0' + byte(mode>>6&7), '0' + byte(mode>>3&7), '0' + byte(mode&7)})
+}
+
+func TestOutput_FailedWriteFailsTheCommand(t *testing.T) {
+	t.Parallel()
+	n := startLoneNode(t)
+	readOnly := must.Get(os.Open(os.DevNull))(t)
+	defer readOnly.Close()
+	environ := []string{"HOLDFAST_KEY=" + n.Cluster.Operator, "HOLDFAST_ADDR=" + n.URL}
+	for _, command := range []string{"--help", "sessions stats", "cluster status", "keys list", "sessions revoke-user ada"} {
+		n.says(exitDone, strings.Fields(command))
+		var errs bytes.Buffer
+		code := (&program{environ: environ, stdout: readOnly, stderr: &errs}).main(t.Context(), strings.Fields(command))
+		if code != exitFailed || !strings.Contains(errs.String(), "its output is incomplete") {
+			t.Errorf("%s: exit code %d: %s", command, code, &errs)
+		}
+	}
 }

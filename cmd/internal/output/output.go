@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync/atomic"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/jedib0t/go-pretty/v6/text"
@@ -117,9 +118,40 @@ func Listed(names []string) string {
 	return Printable(strings.Join(names, ", "))
 }
 
+// CheckedWriter remembers the first failed write, so that a command needn't check each line that it prints.
+type CheckedWriter struct {
+	W     io.Writer
+	first atomic.Pointer[error]
+}
+
+func (c *CheckedWriter) Write(text []byte) (int, error) {
+	n, err := c.W.Write(text)
+	if err != nil {
+		c.first.CompareAndSwap(nil, &err)
+	}
+	return n, err
+}
+
+// Err returns the error of the first failed write, or nil.
+func (c *CheckedWriter) Err() error {
+	if first := c.first.Load(); first != nil {
+		return *first
+	}
+	return nil
+}
+
+// FileOf returns the file that w writes to, if there is one. A type assertion would miss a file behind a CheckedWriter.
+func FileOf(w io.Writer) (*os.File, bool) {
+	if checked, ok := w.(*CheckedWriter); ok {
+		return FileOf(checked.W)
+	}
+	file, ok := w.(*os.File)
+	return file, ok
+}
+
 // IsTerminal reports whether w is a terminal.
 func IsTerminal(w io.Writer) bool {
-	file, ok := w.(*os.File)
+	file, ok := FileOf(w)
 	if !ok {
 		return false
 	}

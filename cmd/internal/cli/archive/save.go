@@ -114,7 +114,7 @@ func Stream(ctx context.Context, c output.Console, r *remote.Remote, from Source
 
 // syncFile syncs w if it is a regular file. A network drive may not report before that that it is full.
 func syncFile(w io.Writer) error {
-	file, ok := w.(*os.File)
+	file, ok := output.FileOf(w)
 	if !ok {
 		return nil
 	}
