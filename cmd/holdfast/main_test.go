@@ -10,6 +10,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/holdfastdb/holdfast/cmd/internal/server/config"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/internal/testing/needed"
 )
@@ -108,5 +109,25 @@ func TestOutput_FailedWriteFailsTheCommand(t *testing.T) {
 		if code != exitFailed || !strings.Contains(errs.String(), "its output is incomplete") {
 			t.Errorf("%s: exit code %d: %s", command, code, &errs)
 		}
+	}
+}
+
+func TestOutput_JSONEscapesControlCharacters(t *testing.T) {
+	t.Parallel()
+	n := startLoneNode(t)
+	const user, escaped = "é\u202ex", `é\u202ex`
+	token := n.logIn(n.Cluster.Service, `{"user_id":"`+user+`","data":{"note":"\u009b2J"}}`)
+	n.says(exitDone, []string{"sessions", "get", token, "-o", "json"}, `"\u009b2J"`)
+	for _, command := range []string{"sessions list", "sessions history", "events --user-id", "sessions erase-user --dry-run"} {
+		said := n.says(exitDone, append(strings.Fields(command), user, "-o", "json"), escaped)
+		if strings.ContainsAny(said, "\u009b\u202e") {
+			t.Errorf("%s: %+q", command, said)
+		}
+	}
+
+	var log bytes.Buffer
+	must.Get(config.Config{LogLevel: "info", LogFormat: "json"}.Logger(&log))(t).Info("login", "user_id", user)
+	if !strings.Contains(log.String(), escaped) {
+		t.Errorf("the log has %+q", &log)
 	}
 }

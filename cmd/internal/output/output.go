@@ -8,6 +8,8 @@ import (
 	"os"
 	"strings"
 	"sync/atomic"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/jedib0t/go-pretty/v6/text"
@@ -20,10 +22,33 @@ const (
 )
 
 func WriteJSON(w io.Writer, value any) error {
-	encoder := json.NewEncoder(w)
+	encoder := json.NewEncoder(JSONEscaper{w})
 	encoder.SetEscapeHTML(false)
 	encoder.SetIndent("", "  ")
 	return encoder.Encode(value)
+}
+
+// JSONEscaper writes JSON, and escapes the characters that JSON allows in a string although they control a terminal.
+// A write must not end within a character.
+type JSONEscaper struct{ W io.Writer }
+
+func (e JSONEscaper) Write(text []byte) (int, error) {
+	mustEscape := func(r rune) bool { return r >= ' ' && controlsTerminal(r) } // a line break is outside the strings
+	if !bytes.ContainsFunc(text, mustEscape) {
+		return e.W.Write(text)
+	}
+	var escaped []byte
+	for _, r := range string(text) {
+		if mustEscape(r) {
+			escaped = fmt.Appendf(escaped, `\u%04x`, r)
+		} else {
+			escaped = utf8.AppendRune(escaped, r)
+		}
+	}
+	if _, err := e.W.Write(escaped); err != nil {
+		return 0, err
+	}
+	return len(text), nil
 }
 
 // ListWriter writes a JSON array part by part. The output is the same as if WriteJSON wrote the whole array.
@@ -45,7 +70,7 @@ func (l *ListWriter) Write(values []json.RawMessage) error {
 			return err
 		}
 	}
-	_, err := l.W.Write(part.Bytes())
+	_, err := JSONEscaper{l.W}.Write(part.Bytes())
 	return err
 }
 
@@ -101,13 +126,17 @@ func WriteTable(w io.Writer, header []any, rows [][]any) {
 	_ = (&TableWriter{W: w, Header: header}).Write(rows)
 }
 
+// Printable quotes a text if it could control a terminal.
 func Printable(text string) string {
-	for _, r := range text {
-		if r < ' ' || r >= 0x7f && r < 0xa0 || r == '\u2028' || r == '\u2029' || r >= '\u202a' && r <= '\u202e' || r >= '\u2066' && r <= '\u2069' {
-			return fmt.Sprintf("%q", text)
-		}
+	if strings.ContainsFunc(text, controlsTerminal) {
+		return fmt.Sprintf("%q", text)
 	}
 	return text
+}
+
+// controlsTerminal reports whether a character can move a terminal's cursor, or reorder the text around it.
+func controlsTerminal(r rune) bool {
+	return unicode.IsControl(r) || r >= '\u2028' && r <= '\u202e' || r >= '\u2066' && r <= '\u2069'
 }
 
 // Listed joins names with commas. Without names it returns "none".

@@ -75,7 +75,7 @@ func printChanges(stdout io.Writer, format string, w *statusPoller, changes []st
 		if w.status == nil {
 			line.From = ""
 		}
-		encoder := json.NewEncoder(stdout)
+		encoder := json.NewEncoder(output.JSONEscaper{W: stdout})
 		encoder.SetEscapeHTML(false)
 		return encoder.Encode(line)
 	}

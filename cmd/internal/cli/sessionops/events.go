@@ -132,7 +132,7 @@ func printEvent(stdout io.Writer, format string, raw []byte) (id string, err err
 		if err := json.Compact(&line, raw); err != nil {
 			return "", err
 		}
-		_, err = fmt.Fprintf(stdout, "%s\n", line.Bytes())
+		_, err = fmt.Fprintf(output.JSONEscaper{W: stdout}, "%s\n", line.Bytes())
 		return e.ID, err
 	}
 	why := e.Reason

@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 
+	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
 
@@ -33,5 +34,5 @@ func (c Config) Logger(w io.Writer) (*slog.Logger, error) {
 	if c.LogFormat == logText {
 		return slog.New(slog.NewTextHandler(w, options)), nil
 	}
-	return slog.New(slog.NewJSONHandler(w, options)), nil
+	return slog.New(slog.NewJSONHandler(output.JSONEscaper{W: w}, options)), nil
 }
