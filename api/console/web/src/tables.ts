@@ -11,12 +11,15 @@ export const toWorkbook = (rows: Cell[][]): Promise<Blob> =>
   writeWorkbook(rows.map((row) => row.map((cell) => (typeof cell === 'number' ? { type: Number, value: cell } : cell ? { type: String, value: literal(cell), format: '@' } : null)))).toBlob()
 
 /**
- * Writes rows as CSV (RFC 4180), with a byte order mark, which tells Excel that the file is UTF-8. A text that a spreadsheet
- * would take for a formula begins with an apostrophe, so it stays text.
+ * Puts an apostrophe wherever a spreadsheet could see the start of a formula. In much of Europe, Excel splits at semicolons.
+ * It then doesn't recognize the quotes around a cell, so a line break in a text starts a new cell, too.
  */
+const withoutFormulas = (text: string) => text.replace(/^[=+\-@\t\r\n]/, "'$&").replace(/[;\t\r\n](?=[ "]*[=+\-@])/g, "$&'")
+
+/** Writes rows as CSV (RFC 4180), with a byte order mark, which tells Excel that the file is UTF-8. */
 export function toCSV(rows: Cell[][]): string {
   const write = (cell: Cell) => {
-    const text = typeof cell === 'string' && /^[=+\-@\t\r\n]/.test(cell) ? `'${cell}` : String(cell ?? '')
+    const text = typeof cell === 'string' ? withoutFormulas(cell) : String(cell ?? '')
     return /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text
   }
   return `\ufeff${rows.map((row) => `${row.map(write).join(',')}\r\n`).join('')}`

@@ -30,7 +30,10 @@ test('a text that looks like an escape of a workbook stays as it is', async () =
 
 test('a spreadsheet takes no text for a formula', () => {
   expect(toCSV([['user', 'sessions'], ['=1+1', -3], ['+49', null], ['-x', 0], ['@sum', 1], ['\tx', 1], ['\r=x', 1], ['a "b", c\nd', 2]])).toBe(
-    "\ufeffuser,sessions\r\n'=1+1,-3\r\n'+49,\r\n'-x,0\r\n'@sum,1\r\n'\tx,1\r\n\"'\r=x\",1\r\n\"a \"\"b\"\", c\nd\",2\r\n",
+    "\ufeffuser,sessions\r\n'=1+1,-3\r\n'+49,\r\n'-x,0\r\n'@sum,1\r\n'\tx,1\r\n\"'\r'=x\",1\r\n\"a \"\"b\"\", c\nd\",2\r\n",
+  )
+  expect(toCSV([['(X11;=1;@a; +2;"-3)', 'a\n=1', 'X11; Linux x86-64']])).toBe(
+    `\ufeff"(X11;'=1;'@a;' +2;'""-3)","a\n'=1",X11; Linux x86-64\r\n`,
   )
 })
 
