@@ -18,7 +18,7 @@ import (
 var (
 	shellBlock = regexp.MustCompile("(?s)```sh\n(.*?)```")
 	// runnable matches the commands that need only a cluster, and no systemd, SSH, Kubernetes, or root.
-	runnable = regexp.MustCompile(`(?m)^(?:holdfast|curl|install -D) .*$`)
+	runnable = regexp.MustCompile(`(?m)^(?:holdfast|curl|install -D|\(umask 077; holdfast) .*$`)
 	// needsMachines matches the exceptions. Tests in cmd/holdfast and scripts/release run such commands.
 	needsMachines = regexp.MustCompile(`^holdfast (?:cluster restart|cluster-key create|heal|init|recover) `)
 	webhookID     = regexp.MustCompile(`wh_[0-9a-f]{16}`)

@@ -29,7 +29,7 @@ function WebhookList() {
         {(list) => list.length === 0 ? (
           <Empty title="There are no webhooks.">
             <p>A webhook tells your application about logins and logouts. Add one in a terminal, with an operator key:</p>
-            <Commands>{'holdfast webhooks create https://gateway.example/hook > hook.secret'}</Commands>
+            <Commands>{'(umask 077; holdfast webhooks create https://gateway.example/hook > hook.secret)'}</Commands>
           </Empty>
         ) : (
           <Table
