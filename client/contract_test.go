@@ -18,11 +18,12 @@ import (
 // way.
 
 func TestContract_HoldsWithTwin(t *testing.T) {
-	contract(t, subject{twin.New(twin.Config{ProtectedKeys: []string{"subscription_plan"}}).Client(), nodes.NewIssuer(t)})
+	config := twin.Config{WritableKeys: []string{"n", "theme", "subscription_plan"}, ProtectedKeys: []string{"subscription_plan"}}
+	contract(t, subject{twin.New(config).Client(), nodes.NewIssuer(t)})
 }
 
 func TestContract_HoldsWithRealNodes(t *testing.T) {
-	cluster := nodes.Start(t, "--protected-keys", "subscription_plan")
+	cluster := nodes.Start(t, "--writable-keys", "n,theme,subscription_plan", "--protected-keys", "subscription_plan")
 	hf := must.Get(holdfast.New(holdfast.Config{Addresses: cluster.Addresses(), Key: cluster.Key}))(t)
 	t.Cleanup(hf.Close)
 	eventually(t, "all nodes to know each other's release", func() bool {
@@ -152,11 +153,13 @@ func sessionContract(t *testing.T, s subject) {
 
 func tokenContract(t *testing.T, s subject) {
 	ctx := t.Context()
-	t.Run("does not open protected keys to what a browser wrote", func(t *testing.T) {
+	t.Run("does not open protected or unlisted keys to what a browser wrote", func(t *testing.T) {
 		v := s.logIn(t, somebody(), nil)
 		browser := s.hf.Session(v.token, holdfast.SessionAuthority())
-		_, err := browser.Update(ctx, object{"subscription_plan": "pro"})
-		wantError(t, err, holdfast.ErrProtectedKey)
+		for _, key := range []string{"subscription_plan", "role"} {
+			_, err := browser.Update(ctx, object{key: "pro"})
+			wantError(t, err, holdfast.ErrProtectedKey)
+		}
 		wantData(t, must.Get(browser.Update(ctx, object{"theme": "dark"}))(t), `{"theme":"dark"}`)
 		wantData(t, must.Get(v.Update(ctx, object{"subscription_plan": "pro"}))(t), `{"subscription_plan":"pro","theme":"dark"}`)
 	})

@@ -70,7 +70,7 @@ type NewSession struct {
 	Auth            *Auth
 	Carry           []string // keys of Data to copy from the anonymous session that the new one replaces (option Replaces)
 	// WritableKeys lists the only top-level fields of Data that the user may write. An empty list allows none, and nil
-	// allows all that the operator doesn't protect. A list needs feature level 6.
+	// allows those in the nodes' --writable-keys. A list needs feature level 6.
 	WritableKeys []string
 	// Remember is the user's choice whether the cookie outlives the browser. It doesn't change the timeouts. If it is
 	// nil, the cookie's settings decide.

@@ -93,7 +93,7 @@ func (c *call) create() (reply, error) {
 		if err := c.twin.sessions.check(l); err != nil {
 			return reply{}, err
 		}
-		if err := c.checkProtected(want.Data, nil); err != nil {
+		if err := c.checkWritable(want.Data, nil); err != nil {
 			return reply{}, err
 		}
 		if want.UserID != "" && want.UserID != l.Subject {
@@ -123,18 +123,24 @@ func (c *call) current() (reply, error) {
 	return c.show(found, found), nil
 }
 
-// checkProtected rejects changes of fields that are closed to users, unless a service makes them outside an impersonation.
-func (c *call) checkProtected(patch map[string]any, own *session) error {
+// checkWritable rejects changes of fields that are closed to users, unless a service makes them outside an impersonation.
+// Config.WritableKeys never binds a service.
+func (c *call) checkWritable(patch map[string]any, own *session) error {
+	config := c.twin.config
 	for key := range patch {
-		listed := own == nil || own.WritableKeys == nil || slices.Contains(own.WritableKeys, key)
-		if listed && !slices.Contains(c.twin.config.ProtectedKeys, key) {
+		listed := c.service || slices.Contains(config.WritableKeys, key) || slices.Contains(config.WritableKeys, "*")
+		if own != nil && own.WritableKeys != nil {
+			listed = slices.Contains(own.WritableKeys, key)
+		}
+		if listed && !slices.Contains(config.ProtectedKeys, key) {
 			continue
+		}
+		if !c.service {
+			return refuse(http.StatusForbidden, holdfast.CodeProtectedKey, "only a service key may change the field %q: users may "+
+				"change only unprotected fields in the session's WritableKeys or, if it has none, in twin.Config.WritableKeys", key)
 		}
 		if err := c.refuseImpersonator(own); err != nil {
 			return err
-		}
-		if !c.service {
-			return refuse(http.StatusForbidden, holdfast.CodeProtectedKey, "only a service key may change the key %q", key)
 		}
 	}
 	return nil
@@ -156,7 +162,7 @@ func (c *call) patch(one, current *session) (reply, error) {
 	if err := c.read(&patch); err != nil {
 		return reply{}, err
 	}
-	if err := c.checkProtected(patch, current); err != nil {
+	if err := c.checkWritable(patch, current); err != nil {
 		return reply{}, err
 	}
 	if !c.matches(etag(one.Version), `"`+one.ID+"."+strconv.FormatUint(one.Version, 10)+`"`) {

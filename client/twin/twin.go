@@ -24,6 +24,9 @@ const Key = "hfk_twin"
 
 // Config has settings that real nodes get as flags.
 type Config struct {
+	// WritableKeys are the only top-level keys of session data that users may change in sessions without a list of their
+	// own, like --writable-keys. Default: none. "*" stands for all but ProtectedKeys.
+	WritableKeys []string
 	// ProtectedKeys are the top-level keys of session data that only callers with a service key may change.
 	ProtectedKeys []string
 }

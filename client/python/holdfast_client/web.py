@@ -66,8 +66,8 @@ class Site:
     redirected if a page needs a login. Without it, they get status 401.
 
     ``browser_writable`` lists the only fields of a session's data that its user may write, through a node or with
-    ``from_browser``. New sessions store the list, once the cluster is at feature level 6. Default: all fields that the
-    operator doesn't protect.
+    ``from_browser``. New sessions store the list, once the cluster is at feature level 6. Default: the nodes'
+    ``--writable-keys``, or else none.
     """
 
     def __init__(

@@ -109,10 +109,11 @@ export function contract(open: () => Promise<Subject>): void {
       await expect(session.update({ n: 1 })).rejects.toThrow(SessionInvalidError);
     });
 
-    test("does not open protected keys to what a browser wrote", async () => {
+    test("does not open protected or unlisted keys to what a browser wrote", async () => {
       const { token } = await logIn();
       const browser = holdfast.session(token, { authority: "session" });
       await expect(browser.update({ subscription_plan: "pro" })).rejects.toEqual(refusal("protected_key"));
+      await expect(browser.update({ role: "admin" })).rejects.toEqual(refusal("protected_key"));
       expect((await browser.update({ theme: "dark" })).data).toEqual({ theme: "dark" });
       expect((await holdfast.session(token).update({ subscription_plan: "pro" })).data).toEqual({
         theme: "dark",

@@ -14,7 +14,8 @@ describe.each([
   let cluster: Cluster;
   let holdfast: Holdfast;
   beforeAll(async () => {
-    cluster = await startCluster({ args: () => ["--protected-keys", "subscription_plan"] });
+    const args = ["--writable-keys", "n,theme,subscription_plan", "--protected-keys", "subscription_plan"];
+    cluster = await startCluster({ args: () => args });
     holdfast = new Holdfast({ addresses: cluster.addresses, key: cluster.service, transport });
   }, 60_000);
   afterAll(() => cluster.stop());

@@ -8,7 +8,7 @@ import { itemContract } from "./items.js";
 import { stepUpContract } from "./step-up.js";
 
 describe("with the twin", () => {
-  const holdfast = createTwin({ protectedKeys: ["subscription_plan"] });
+  const holdfast = createTwin({ writableKeys: ["n", "theme", "subscription_plan"], protectedKeys: ["subscription_plan"] });
   contract(async () => ({ holdfast, issuer: new Issuer() }));
   itemContract(() => holdfast);
   const verifier = createVerifier({ audience: "orders", fetch: holdfast.fetch });

@@ -7,6 +7,11 @@ import { Holdfast } from "../holdfast.js";
 import { Server } from "./server.js";
 
 export interface TwinOptions {
+  /**
+   * The only keys of `data` that users can change in sessions without a list of their own, like `--writable-keys`.
+   * Default: none. `"*"` stands for all but `protectedKeys`.
+   */
+  writableKeys?: readonly string[];
   /** The keys of `data` that only a service can change. */
   protectedKeys?: readonly string[];
 }
@@ -29,7 +34,7 @@ export class Twin extends Holdfast {
 
   constructor(options: TwinOptions) {
     const key = "hfk_twin";
-    const server = new Server(key, options.protectedKeys ?? []);
+    const server = new Server(key, options.writableKeys ?? [], options.protectedKeys ?? []);
     const fetch = async (...[input, init]: Parameters<typeof globalThis.fetch>): Promise<Response> => {
       if (this.outage) {
         throw new UnavailableError({ code: "no_leader", status: 503, detail: "the twin has an outage", retryAfter: 1 });

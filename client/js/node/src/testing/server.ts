@@ -20,11 +20,11 @@ export class Server implements State {
   readonly #routes: Route[];
   readonly #writes = new Map<string, { body: string; reply: Reply }>();
 
-  constructor(key: string, protectedKeys: readonly string[]) {
+  constructor(key: string, writableKeys: readonly string[], protectedKeys: readonly string[]) {
     this.#key = key;
     this.#routes = [
       ["GET", "/readyz", () => ({ body: { status: "ok" } })],
-      ...new SessionRoutes(this, protectedKeys).routes(),
+      ...new SessionRoutes(this, writableKeys, protectedKeys).routes(),
       ...stepUpRoutes(this),
       ...tokenRoutes(this, protectedKeys),
       ...eventRoutes(this),

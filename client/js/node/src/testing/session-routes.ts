@@ -3,17 +3,19 @@ import { authOf, type Call, claims } from "./call.js";
 import { matches } from "./items.js";
 import { forbidden, invalid, notFound, Refusal, versionConflict } from "./refusal.js";
 import { page, type Reply, type Route, type State } from "./route.js";
-import { checkProtected, type Kept } from "./sessions.js";
+import type { Kept } from "./sessions.js";
 
 /** The routes for sessions, as in docs/openapi.yaml. */
 export class SessionRoutes {
   readonly #log: State["log"];
   readonly #sessions: State["sessions"];
+  readonly #writable: readonly string[];
   readonly #protected: readonly string[];
 
-  constructor({ log, sessions }: State, protectedKeys: readonly string[]) {
+  constructor({ log, sessions }: State, writableKeys: readonly string[], protectedKeys: readonly string[]) {
     this.#log = log;
     this.#sessions = sessions;
+    this.#writable = writableKeys;
     this.#protected = protectedKeys;
   }
 
@@ -68,6 +70,21 @@ export class SessionRoutes {
     return kept;
   }
 
+  /** Throws if a patch changes a field that is closed to users. The general list never binds a service. */
+  #checkWritable(call: Call, patch: object, ownList: readonly string[] | undefined): void {
+    const listed = (key: string): boolean =>
+      ownList?.includes(key) ?? (call.service || this.#writable.includes(key) || this.#writable.includes("*"));
+    const closed = Object.keys(patch).find((key) => !listed(key) || this.#protected.includes(key));
+    if (closed !== undefined) {
+      throw new Refusal(
+        403,
+        call.service ? "impersonated" : "protected_key",
+        `only a service key may change the field ${JSON.stringify(closed)}: users may change only unprotected fields ` +
+          "in the session's writable_keys or, if it has none, in the twin's writableKeys",
+      );
+    }
+  }
+
   #create(call: Call): Reply {
     if (!call.login && !call.service) {
       throw new Refusal(401, "login_invalid", "a session is created with a login JWT or a service key");
@@ -75,7 +92,7 @@ export class SessionRoutes {
     const body = call.json<CreateSession>();
     if (call.login) {
       const { sub: subject = null } = call.login;
-      checkProtected(body.data ?? {}, this.#protected);
+      this.#checkWritable(call, body.data ?? {}, undefined);
       this.#sessions.checkLogin(call.login);
       if (body.user_id && body.user_id !== subject) {
         throw forbidden('the member "user_id" is not the user of the login JWT');
@@ -103,10 +120,8 @@ export class SessionRoutes {
 
   #patch(call: Call, kept: Kept): Reply {
     const body = call.json<object>();
-    const acting = call.service && call.token !== undefined && kept.act;
-    if (!call.service || acting) {
-      const unlisted = Object.keys(body).filter((key) => kept.choices.writable_keys?.includes(key) === false);
-      checkProtected(body, [...this.#protected, ...unlisted], acting ? "impersonated" : "protected_key");
+    if (!call.service || (call.token !== undefined && kept.act)) {
+      this.#checkWritable(call, body, kept.choices.writable_keys);
     }
     if (!matches(call.header("if-match"), `"${kept.version}"`, `"${kept.id}.${kept.version}"`)) {
       throw versionConflict();

@@ -317,14 +317,6 @@ export function duration(text: string | null | undefined): number | undefined {
   );
 }
 
-/** Throws an error with this code if a patch changes a key that only a service can change. */
-export function checkProtected(patch: object, keys: readonly string[], code = "protected_key"): void {
-  const key = keys.find((each) => Object.hasOwn(patch, each));
-  if (key !== undefined) {
-    throw new Refusal(403, code, `only a service key may change the data key ${JSON.stringify(key)}`);
-  }
-}
-
 /** Returns an id that begins with the time (UUID version 7), like the session ids of a real cluster. */
 const idAt = (now: number): string =>
   now.toString(16).padStart(12, "0").replace(/^.{8}/, "$&-") + `-7${crypto.randomUUID().slice(15)}`;
