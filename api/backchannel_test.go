@@ -115,7 +115,7 @@ func TestBackchannelLogout_RateLimitsOnlyBadTokens(t *testing.T) {
 	tellLogout(n, logoutToken(n, "after", map[string]any{"sid": "after"})).Want(200)
 }
 
-func TestBackchannelLogout_WithoutSIDIsOptIn(t *testing.T) {
+func TestBackchannelLogout_WithoutSIDFollowsSetting(t *testing.T) {
 	for _, wanted := range []bool{false, true} {
 		n := NewNode(t, func(c *api.Config) { c.LogoutWithoutSID = wanted })
 		bare := n.Do("POST", "/api/sessions/create/", "", Bearer(n.JWT("alice", nil))).Want(201).Text("token")

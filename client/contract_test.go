@@ -315,6 +315,17 @@ func absentUserContract(t *testing.T, s subject) {
 		}
 		wantData(t, must.Get(guest.Get(ctx))(t), `{}`)
 	})
+	t.Run("without a sid ends with any logout of its user at the identity provider", func(t *testing.T) {
+		user := somebody()
+		created := must.Get(s.hf.Login(s.issuer.Login(user)).Create(ctx, holdfast.NewSession{}))(t)
+		must.Get(s.hf.Login(s.issuer.LoginWith(user, object{"sid": somebody()})).Create(ctx, holdfast.NewSession{}))(t)
+		logout := s.issuer.LogoutWith(user, object{"sid": somebody()})
+		if revoked := must.Get(s.hf.BackchannelLogout(ctx, logout))(t); revoked.Count != 1 {
+			t.Errorf("got %+v", revoked)
+		}
+		_, err := s.hf.Session(created.Token).Get(ctx)
+		wantError(t, err, holdfast.ErrSessionInvalid)
+	})
 	t.Run("is logged out by the identity provider", func(t *testing.T) {
 		user := somebody()
 		created := must.Get(s.hf.Login(s.issuer.Login(user)).Create(ctx, holdfast.NewSession{}))(t)

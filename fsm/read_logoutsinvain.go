@@ -9,7 +9,7 @@ import (
 )
 
 // LogoutsInVainRemedy says what to do about the issuers that LogoutsInVain returns.
-const LogoutsInVainRemedy = "create sessions with ID tokens, which have the claim sid; if the logout tokens have a sub, --jwt-logout-without-sid is enough"
+const LogoutsInVainRemedy = "create sessions with ID tokens, which have the claim sid; if the logout tokens have a sub, it's enough not to turn off --jwt-logout-without-sid"
 
 // maxIssuersInVain limits the issuers in logoutsInVain. A configured issuer can stand for many
 // tenants.

@@ -348,7 +348,11 @@ func (c *call) backchannelLogout() (reply, error) {
 	}
 	var ending []*session
 	for _, each := range c.twin.sessions.live() {
-		if each.Auth.Issuer == over.Issuer && (over.SID != "" && each.Auth.SID == over.SID || over.SID == "" && each.Auth.Subject == over.Subject) {
+		named := over.Subject != "" && each.Auth.Subject == over.Subject
+		if over.SID != "" && each.Auth.SID != "" {
+			named = each.Auth.SID == over.SID
+		}
+		if named && each.Auth.Issuer == over.Issuer {
 			ending = append(ending, each)
 		}
 	}

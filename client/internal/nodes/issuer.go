@@ -57,11 +57,16 @@ func (i *Issuer) LoginWith(subject string, more map[string]any) string {
 }
 
 // Logout returns a logout token (OpenID Connect Back-Channel Logout 1.0) for all of a subject's logins.
-func (i *Issuer) Logout(subject string) string {
-	return i.sign("logout+jwt", map[string]any{
+func (i *Issuer) Logout(subject string) string { return i.LogoutWith(subject, nil) }
+
+// LogoutWith returns a logout token with more claims.
+func (i *Issuer) LogoutWith(subject string, more map[string]any) string {
+	claims := map[string]any{
 		"sub": subject, "jti": rand.Text(), "exp": time.Now().Unix() + 120,
 		"events": map[string]any{"http://schemas.openid.net/event/backchannel-logout": map[string]any{}},
-	})
+	}
+	maps.Copy(claims, more)
+	return i.sign("logout+jwt", claims)
 }
 
 func (i *Issuer) sign(kind string, claims map[string]any) string {

@@ -233,6 +233,15 @@ export function contract(open: () => Promise<Subject>): void {
       expect(await holdfast.backchannelLogout(issuer.logout({ sub: user }))).toMatchObject({ revoked: 1 });
       expect(await holdfast.session(token).get()).toBeNull();
     });
+
+    test("without a sid ends with any logout of its user at the identity provider", async () => {
+      const user = somebody();
+      const { token } = await holdfast.login(issuer.login(user)).create();
+      await holdfast.login(issuer.login(user, { sid: somebody() })).create();
+      const logout = issuer.logout({ sub: user, sid: somebody() });
+      expect(await holdfast.backchannelLogout(logout)).toMatchObject({ revoked: 1 });
+      expect(await holdfast.session(token).get()).toBeNull();
+    });
   });
 
   describe("a write", () => {

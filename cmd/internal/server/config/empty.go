@@ -36,7 +36,6 @@ var protections = []struct{ setting, consequence string }{
 	{"jwt-tenant-claim", "sessions from logins have no tenant"},
 	{"jwt-auth-time-claim", "a recent token can count as a recent login"},
 	{"jwt-logout-audience", "back-channel logouts for other audiences are rejected"},
-	{"jwt-logout-without-sid", "back-channel logouts with a sid don't end sessions without one"},
 	{"jwt-machine-tokens", "applications can log in with their own tokens"},
 	{"jwt-max-lifetime", "the default limit applies"},
 	{"max-staleness", "the default limit applies"},

@@ -105,7 +105,7 @@ func (c *Config) loginFlags(f *settings.Flags) {
 	f.StringVar(&c.JWTAMRClaim, "jwt-amr-claim", "", "claim with the authentication methods, for issuers that do not send amr")
 	f.StringSliceVar(&c.JWTLogoutAudience, "jwt-logout-audience", nil, "additional audiences to accept in back-channel logout tokens, such as the client ID")
 	f.StringSliceVar(&c.JWTWritableKeys, "jwt-writable-keys", nil, "replaces writable-keys in sessions from login JWTs, including at login; [] for none")
-	f.BoolVar(&c.JWTLogoutWithoutSID, "jwt-logout-without-sid", false, "a back-channel logout with sid and sub also ends the user's sessions that have no sid")
+	f.BoolVar(&c.JWTLogoutWithoutSID, "jwt-logout-without-sid", true, "a back-channel logout with sid and sub also ends the user's sessions that have no sid")
 	f.WordVar(&c.JWTMachineTokens, "jwt-machine-tokens", machineTokensAllow, "allow or refuse login JWTs issued to an application rather than a person")
 	f.DurationVar(&c.JWTMaxLifetime, "jwt-max-lifetime", 24*time.Hour, "reject login JWTs with more time than this between iat and exp")
 }

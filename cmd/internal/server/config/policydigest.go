@@ -27,7 +27,7 @@ func (c Config) PolicyDigest() string {
 		Lifetime                     time.Duration
 		// These fields are omitted at their defaults, so that nodes of releases without these flags have the same digest.
 		LogoutAudiences     []string      `json:",omitempty"`
-		LogoutWithoutSID    bool          `json:",omitempty"`
+		KeepWithoutSID      bool          `json:",omitempty"`
 		RefuseMachines      bool          `json:",omitempty"`
 		MaxStaleness        time.Duration `json:",omitempty"`
 		RedisLocal          bool          `json:",omitempty"`
@@ -44,7 +44,7 @@ func (c Config) PolicyDigest() string {
 		TrustedDomains      []string      `json:",omitempty"`
 	}{
 		policy, c.JWTIssuer, sorted(c.JWTAudience), c.JWTUserPrefix, c.JWTTenantClaim, c.JWTMaxLifetime,
-		sorted(c.JWTLogoutAudience), c.JWTLogoutWithoutSID, c.JWTMachineTokens == machineTokensRefuse,
+		sorted(c.JWTLogoutAudience), !c.JWTLogoutWithoutSID, c.JWTMachineTokens == machineTokensRefuse,
 		c.MaxStaleness - defaultMaxStaleness,
 		c.RedisConsistency == RedisLocal, sorted(c.RedisFinalDelete), c.RedisExpireSlack - defaultRedisExpireSlack,
 		tokenIssuer, sorted(c.WebhookAllow), c.JWTAuthTimeClaim, c.JWTACRClaim, c.JWTAMRClaim,

@@ -213,7 +213,7 @@ export class SessionRoutes {
     const { iss, sub, sid } = claims(token);
     const all = this.#sessions
       .live()
-      .filter(({ auth }) => auth.issuer === iss && (sid ? auth.sid === sid : auth.subject === sub));
+      .filter(({ auth }) => auth.issuer === iss && (sid && auth.sid ? auth.sid === sid : sub && auth.subject === sub));
     if (!sid) {
       this.#sessions.logOut(sub!);
     }
