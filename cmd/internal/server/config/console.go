@@ -16,10 +16,10 @@ func (c *Config) consoleFlags(f *settings.Flags) {
 	f.StringVar(&c.ConsoleAddr, "console-addr", "", "HOST:PORT to listen on for the web console; off by default; must be a loopback address unless tls-cert is set")
 	f.StringVar(&c.ConsoleURL, "console-url", "", "public address of the web console, such as https://console.example.com; required with console-oidc-issuer and behind a proxy")
 	f.StringVar(&c.ConsoleOIDCIssuer, "console-oidc-issuer", "", "issuer URL of the OpenID provider for console logins, exactly as in its discovery document")
-	f.StringVar(&c.ConsoleOIDCClientID, "console-oidc-client-id", "", "OpenID client ID of the web console")
+	f.IDVar(&c.ConsoleOIDCClientID, "console-oidc-client-id", "", "OpenID client ID of the web console")
 	f.PathVar(&c.ConsoleOIDCSecretFile, "console-oidc-secret-file", "", "file with the client secret of the web console; empty for a public client")
 	f.NamesVar(&c.ConsoleOIDCScopes, "console-oidc-scopes", nil, "scopes that console logins request; default: profile, email and, if supported, groups")
-	f.StringVar(&c.ConsoleGroupsClaim, "console-groups-claim", defaultGroupsClaim, "ID token claim with a person's groups or roles; may be nested, as in realm_access.roles")
+	f.IDVar(&c.ConsoleGroupsClaim, "console-groups-claim", defaultGroupsClaim, "ID token claim with a person's groups or roles; may be nested, as in realm_access.roles")
 	f.GroupsVar(&c.ConsoleOperators, "console-operators", "groups or verified email addresses that get the operator role through single sign-on")
 	f.GroupsVar(&c.ConsoleSupport, "console-support", "groups or verified email addresses that get the support role through single sign-on")
 }
