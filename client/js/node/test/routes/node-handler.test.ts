@@ -73,7 +73,7 @@ test("a body is the same, whether a parser has read it or not", async () => {
 });
 
 test("it serves HTTP/2 as well", async () => {
-  const twin = createTwin();
+  const twin = createTwin({ writableKeys: ["theme"] });
   const routes = toNodeHandler(createHoldfast({ client: twin, browserWritable: ["theme"] }).handler);
   const server = createHttp2Server(routes as unknown as Http2Listener).listen(0, "127.0.0.1");
   await once(server, "listening");
