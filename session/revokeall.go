@@ -51,7 +51,8 @@ func (r *RevokeAll) Validate() error {
 type RevokedAll struct {
 	Outcome      // Count is the number of sessions shortly before they ended
 	Exact   bool // false if there was no time to count them all, so that Count is too low
-	// Emptied lists the namespaces in RevokeAll.Empty that held anything, and Untouched all other namespaces.
+	// Emptied lists the namespaces in RevokeAll.Empty that held anything, and Untouched the others that may have
+	// unlinked logins.
 	Emptied, Untouched Namespaces
 }
 

@@ -143,6 +143,7 @@ func (p *program) sessionsRevokeUserVerb() *cobra.Command {
 			"case, accents, or spaces, the command names that user and exits with code 1. Otherwise, it exits with code 0, and may\n" +
 			"suggest a user, such as dev|ada for ada.\n" +
 			listsOfUsers + "\n\n" +
+			"If the user owns unlinked items, which may be logins, the command exits with code 1 unless you pass --namespaces.\n\n" +
 			"If you don't know the ID, pass --email or --name instead of USER, as in --email ada@example.com. The command searches\n" +
 			"the live sessions, prints whom it found, and logs that user out. If it finds nobody, several users, or a user ID with\n" +
 			"sessions in several tenants, it revokes nothing and exits with code 1.\n\n" +
@@ -153,7 +154,8 @@ func (p *program) sessionsRevokeUserVerb() *cobra.Command {
 			r.Flags(f)
 			f.TargetVar(&person.Email, "email", "find the user by this email address, or several by a list")
 			f.TargetVar(&person.Name, "name", "find the user by this login name")
-			f.NamesVar(&logout.Namespaces, "namespaces", nil, "also delete the user's items in these namespaces, such as express-session (not with a support key)")
+			f.NamesVar(&logout.Namespaces, "namespaces", nil,
+				"also delete the user's items in these namespaces, such as express-session; none if no items are logins (the only value for a support key)")
 			f.BoolVar(&logout.Wait, "wait", false, "wait until every node has applied the logout, list those nodes, and fail if one is missing")
 		},
 		check: r.Check,
@@ -182,7 +184,8 @@ func (p *program) sessionsRevokeAllVerb() *cobra.Command {
 			"them. Whatever the time window, earlier login JWTs (the tenant's, with --tenant-id) can't create sessions afterward.\n" +
 			"Short-lived JWTs last until they expire.\n\n" +
 			"Unlinked sessions that frameworks keep in items or Redis values aren't covered. The command names those namespaces, and empties\n" +
-			"the ones in --empty-items and --empty-redis.",
+			"the ones in --empty-items and --empty-redis. If it leaves some and their flag is missing, it exits with code 1, except for a\n" +
+			"tenant or a time window. Pass none if they have no logins.",
 		flags: a.Flags, check: a.Check, interruptible: true,
 		run: func(ctx context.Context, _ []string) error { return a.Run(ctx, p.console()) },
 	})

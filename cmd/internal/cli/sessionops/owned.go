@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 
 	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
@@ -40,4 +41,12 @@ func deleteOwned(ctx context.Context, r *remote.Remote, user string, namespaces 
 		count, missing = count+done.Deleted, append(missing, done.Missing...)
 	}
 	return count, missing, nil
+}
+
+// withoutNone returns the namespaces that a flag names. With "none", the operator says that no namespace has logins.
+func withoutNone(namespaces []string) []string {
+	if slices.Equal(namespaces, []string{"none"}) {
+		return nil
+	}
+	return namespaces
 }

@@ -138,7 +138,7 @@ func revokeOne(ctx context.Context, r *remote.Remote, id session.ID, first *atom
 // Logout holds the options of `sessions revoke-user`.
 type Logout struct {
 	Wait       bool
-	Namespaces []string // in which the user's items are deleted, too
+	Namespaces []string // in which the user's items are deleted too, or "none"
 }
 
 // RevokeUsers logs each user out everywhere, and says which IDs had no sessions.
@@ -202,7 +202,8 @@ func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, user st
 	if err := r.Send(ctx, http.MethodPost, path, map[string]string{"user_id": user}, &done); err != nil {
 		return false, unsentError{explainInvalid(err, user, like)}
 	}
-	deleted, missing, err := deleteOwned(ctx, r, user, o.Namespaces)
+	namespaces := withoutNone(o.Namespaces)
+	deleted, missing, err := deleteOwned(ctx, r, user, namespaces)
 	if err != nil {
 		return false, unsentError{err}
 	}
@@ -210,15 +211,15 @@ func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, user st
 		done.Missing = session.SortedKeys(append(done.Missing, missing...))
 	}
 	done.Found, done.Deleted = found, deleted
-	done.Owned = slices.DeleteFunc(done.Owned, func(name string) bool { return slices.Contains(o.Namespaces, name) })
+	done.Owned = slices.DeleteFunc(done.Owned, func(name string) bool { return slices.Contains(namespaces, name) })
 	if r.Output == output.JSON {
 		if err := output.WriteJSON(c.Out, done); err != nil {
 			return false, err
 		}
 	} else {
 		fmt.Fprintf(c.Out, "revoked %d session(s)\n", done.Revoked)
-		if len(o.Namespaces) > 0 {
-			fmt.Fprintf(c.Out, "deleted %s in %s\n", output.Count(int(deleted), "item"), output.Listed(o.Namespaces))
+		if len(namespaces) > 0 {
+			fmt.Fprintf(c.Out, "deleted %s in %s\n", output.Count(int(deleted), "item"), output.Listed(namespaces))
 		}
 		if o.Wait {
 			fmt.Fprintf(c.Out, "applied on: %s\n", output.Listed(done.AppliedOn))
@@ -234,5 +235,9 @@ func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, user st
 	if o.Wait && len(done.AppliedOn)+len(done.Missing) == 0 {
 		return known, errors.New("the sessions were revoked, but no node confirmed that it has applied the change")
 	}
-	return known, stillAccepting(done.Missing)
+	if len(done.Owned) > 0 && len(o.Namespaces) == 0 {
+		err = fmt.Errorf("%s may still be logged in through %s: name the namespaces that have logins in --namespaces, "+
+			"or add --namespaces none if they have only carts or other data", typed(user), output.Listed(done.Owned))
+	}
+	return known, errors.Join(err, stillAccepting(done.Missing))
 }

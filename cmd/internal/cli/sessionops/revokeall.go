@@ -25,7 +25,8 @@ type RevokeAll struct {
 		Items  []string `json:"empty_items,omitempty"`
 		Redis  []string `json:"empty_redis,omitempty"`
 	}
-	yes, dryRun bool
+	emptyItems, emptyRedis []string // as given, so they may be "none"
+	yes, dryRun            bool
 }
 
 func (a *RevokeAll) Flags(f *settings.Flags) {
@@ -33,8 +34,10 @@ func (a *RevokeAll) Flags(f *settings.Flags) {
 	f.LimitVar(&a.request.Tenant, "tenant-id", "only the sessions and login JWTs of this tenant")
 	f.LimitVar(&a.request.After, "created-after", "only sessions created at this time or later, such as 2026-12-24T18:00Z")
 	f.LimitVar(&a.request.Before, "created-before", "only sessions created before this time")
-	f.NamesVar(&a.request.Items, "empty-items", nil, "also delete all items in these namespaces, whatever the tenant and the times")
-	f.NamesVar(&a.request.Redis, "empty-redis", nil, "also delete all Redis values in these namespaces, whatever the tenant and the times")
+	f.NamesVar(&a.emptyItems, "empty-items", nil,
+		"also delete all items in these namespaces, whatever the tenant and the times; none if no items are logins")
+	f.NamesVar(&a.emptyRedis, "empty-redis", nil,
+		"also delete all Redis values in these namespaces, whatever the tenant and the times; none if no values are logins")
 	f.BoolVar(&a.dryRun, "dry-run", false, "only show what would be revoked")
 	f.BoolVarP(&a.yes, "yes", "y", false, "don't ask for confirmation")
 }
@@ -53,6 +56,7 @@ const revokeAllPath = "/cluster/sessions/revoke-all/"
 
 // Run shows what would end and asks, unless --yes is set. Then it ends the sessions.
 func (a *RevokeAll) Run(ctx context.Context, c output.Console) error {
+	a.request.Items, a.request.Redis = withoutNone(a.emptyItems), withoutNone(a.emptyRedis)
 	var result operator.RevokedAll
 	if a.dryRun || !a.yes {
 		if err := a.Send(ctx, http.MethodPost, revokeAllPath+"?dry_run", a.request, &result); err != nil {
@@ -73,7 +77,22 @@ func (a *RevokeAll) Run(ctx context.Context, c output.Console) error {
 	if err := a.Send(ctx, http.MethodPost, revokeAllPath, a.request, &result); err != nil {
 		return err
 	}
-	return errors.Join(a.report(ctx, c, &result, "revoked", "emptied"), stillAccepting(result.Missing))
+	err := a.report(ctx, c, &result, "revoked", "emptied")
+	if a.request.Tenant+a.request.After+a.request.Before == "" { // otherwise, emptying a namespace would log out too many
+		err = errors.Join(err,
+			checkDecided("--empty-items", a.emptyItems, result.Untouched.Items),
+			checkDecided("--empty-redis", a.emptyRedis, result.Untouched.Redis))
+	}
+	return errors.Join(err, stillAccepting(result.Missing))
+}
+
+// checkDecided returns an error if namespaces are left that may have logins, and the flag that says which ones do is missing.
+func checkDecided(flag string, given, left []string) error {
+	if len(given) > 0 || len(left) == 0 {
+		return nil
+	}
+	return fmt.Errorf("people may still be logged in through %s: name the namespaces that have logins in %s, "+
+		"or add %[2]s none if they have only carts, caches, or other data", output.Listed(left), flag)
 }
 
 func (a *RevokeAll) report(ctx context.Context, c output.Console, result *operator.RevokedAll, revoked, emptied string) error {
