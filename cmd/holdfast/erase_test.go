@@ -89,6 +89,7 @@ func TestSessionsVerbs_NameTheIDInAnExportedLine(t *testing.T) {
 	token := n.logIn(n.Cluster.Service, `{"user_id":"ada@example.com"}`)
 	for _, line := range []string{
 		`"ID"`, `'ID'`, `“ID”`, `ID,Ada`, `ID;`, `"Lovelace, Ada","ID"`, `["bob","ID"]`, `  "ID",`, `{"name":"Ada","user_id":"ID"}`, `  "user_id": "ID"`,
+		" ID | Sales", "| ID |", "|ID|Sales|", "ID|Sales", "ID  # left in May", "* ID", "Ada Lovelace <ID>", "ADA@example.com,Sales",
 		"ID\tAda", `["ID"` + strings.Repeat(`,"somebody else"`, 100) + `]`,
 	} {
 		line = strings.Replace(line, "ID", "ada@example.com", 1)
@@ -109,6 +110,43 @@ func TestSessionsVerbs_NameTheIDInAnExportedLine(t *testing.T) {
 	if n.accepts(quoted) || !n.accepts(token) {
 		t.Error("the line wasn't taken literally")
 	}
+}
+
+func TestSessionsVerbs_FailIfAListMeansALiveUser(t *testing.T) {
+	n := startLoneNode(t)
+	n.logIn(n.Cluster.Service, `{"user_id":"auth0|7f3a","email":"ada@example.com","name":"Lovelace"}`)
+	for _, user := range []string{"corp:okta|9", "4711", "004713", "1234567890123456789", "gitlab|42", "42", "gitlab|43", "43", "gitlab|44"} {
+		n.logIn(n.Cluster.Service, `{"user_id":"`+user+`"}`)
+	}
+	n.says(exitDone, strings.Fields("sessions revoke-user 43"))
+	n.says(exitDone, strings.Fields("sessions revoke-user gitlab|44"))
+	list := filepath.Join(t.TempDir(), "list")
+	defer func(stdin *os.File) { os.Stdin = stdin }(os.Stdin)
+	for line, says := range map[string]string{
+		"ada@example.com": "auth0|7f3a", "Ada <ADA@example.com>": "auth0|7f3a", "lovelace": "auth0|7f3a", "7f3a": "auth0|7f3a",
+		"7f3a,Sales": "auth0|7f3a", "okta|9": "corp:okta|9",
+		"4711.0": "mean 4711?", `"4,711"`: "mean 4711?", "4.711;Sales": "mean 4711?", `="004713"`: "mean 004713?", "4713": "mean 004713?",
+		"1234567890123450000": "mean 1234567890123456789?", "1234567890123456800": "mean 1234567890123456789?",
+		"1.08235E+20": "formatted as text", "1,08E+20;Sales": "formatted as text",
+
+		// These are other people, or logged out.
+		"github|42": "", "github|42,Sales": "", "43": "", "1e20": "", "713": "", "1234567890123456788": "", "bob@example.com": "",
+	} {
+		must.Do(t, os.WriteFile(list, []byte("nobody\r\n"+line+"\r\n"), 0o600))
+		for _, command := range []string{"sessions revoke-user -", "sessions erase-user --dry-run -"} {
+			os.Stdin = must.Get(os.Open(list))(t)
+			code := exitFailed
+			if says == "" {
+				code = exitDone
+			}
+			if said := n.says(code, strings.Fields(command), says); strings.Contains(said, "couldn't check") {
+				t.Errorf("%s: %s", line, said)
+			}
+			must.Do(t, os.Stdin.Close())
+		}
+	}
+	n.says(exitDone, strings.Fields("sessions revoke-user 44"))
+	n.says(exitFailed, strings.Fields("sessions erase-user --yes 44"), "gitlab|44") // the history is still there
 }
 
 func TestSessionsVerbs_LastLineSaysThatNothingMatched(t *testing.T) {

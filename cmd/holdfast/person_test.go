@@ -49,14 +49,14 @@ func TestRevokeUser_FindsExactlyOnePerson(t *testing.T) {
 		{"revoke-user --email= --name kim", exitUsage, "must not be empty", nil},
 		{"revoke-user u1 --name kim", exitUsage, "u1", nil},
 		{"revoke-user --name " + tokens["kim"], exitFailed, "nothing was sent", nil},
-		{"revoke-user ada@example.com", exitDone, `(?s)revoked 0 session.*use --email or --name`, nil},
-		{"revoke-user LEE", exitDone, `did you mean 'dev\|lee'\?`, nil},
-		{"revoke-user joe", exitDone, `did you mean joe@example.com\?`, nil},
-		{"revoke-user auth0|u6", exitDone, `did you mean u6\?`, nil},
-		{"revoke-user max@example.com", exitDone, `did you mean u6\?`, nil},
+		{"revoke-user ada@example.com", exitFailed, `(?s)revoked 0 session.*use --email or --name`, nil},
+		{"revoke-user LEE", exitFailed, `did you mean 'dev\|lee'\?`, nil},
+		{"revoke-user joe", exitFailed, `did you mean joe@example.com\?`, nil},
+		{"revoke-user auth0|u6", exitDone, "found no sessions", nil},
+		{"revoke-user max@example.com", exitFailed, `did you mean u6\?`, nil},
 		{"list kim", exitDone, `did you mean u5\?`, nil},
-		{"revoke-user Lee<lee@example.com>;Max<max@example.com>", exitDone, "pass the list to --email", nil},
-		{"erase-user Lee<lee@example.com>;Max<max@example.com> --dry-run", exitDone, "look up each ID", nil},
+		{"revoke-user Lee<lee@example.com>;Max<max@example.com>", exitFailed, "pass the list to --email", nil},
+		{"erase-user Lee<lee@example.com>;Max<max@example.com> --dry-run", exitFailed, "look up each ID", nil},
 		{"revoke-user --email Lee<lee@example.com>;Max<mx@example.com>;N<n@example.com>", exitFailed, `(?s)has --email mx@.*has --email n@`, nil},
 		{"revoke-user --email Lee<lee@example.com>;kim@example.com<max@example.com>;LEE@example.com", exitDone, `(?s)lee': revoked 1 .*u6: revoked 1 `, []string{"lee", "max"}},
 		{"revoke-user --email nobody@example.com", exitFailed, "only if the identity provider has verified it", nil},
@@ -155,7 +155,7 @@ func TestRevokeUser_SuggestsAPrefixBehindManyUsers(t *testing.T) {
 		r.Header.Set("Authorization", "Bearer "+n.Cluster.Service)
 		node.ServeHTTP(w, r)
 	}
-	if code, _, errs := verbAgainst(t, counting, "sessions", "revoke-user", "ada"); code != exitDone || !strings.Contains(errs, "'google|ada'") || requests != 2 {
+	if code, _, errs := verbAgainst(t, counting, "sessions", "revoke-user", "ada"); code != exitFailed || !strings.Contains(errs, "'google|ada'") || requests != 2 {
 		t.Errorf("exit code %d after %d pages: %s", code, requests, errs)
 	}
 }

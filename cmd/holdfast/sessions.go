@@ -131,7 +131,8 @@ func (p *program) sessionsRevokeVerb() *cobra.Command {
 }
 
 const listsOfUsers = "Pass - as USER to read user IDs from standard input, one per line. Each line is taken literally. If a line matches nobody,\n" +
-	"but has a user's ID in quotes, CSV, or JSON, the command names that ID and exits with code 1."
+	"but seems to mean another user, the command names that user's ID and exits with code 1. It recognizes an address, a login\n" +
+	"name, an ID without its prefix, an ID in quotes, a table, CSV, or JSON, and a number that a spreadsheet has changed."
 
 func (p *program) sessionsRevokeUserVerb() *cobra.Command {
 	r := &remote.Remote{}
@@ -140,8 +141,7 @@ func (p *program) sessionsRevokeUserVerb() *cobra.Command {
 	return p.command(verb{
 		use: "revoke-user USER", short: "log a user out everywhere, and reject their earlier login JWTs (service or support key)", args: 1,
 		long: "Revokes all of a user's sessions. The ID must match exactly. If the user has no sessions, and another user's ID differs only in\n" +
-			"case, accents, or spaces, the command names that user and exits with code 1. Otherwise, it exits with code 0, and may\n" +
-			"suggest a user, such as dev|ada for ada.\n" +
+			"case, accents, or spaces, the command names that user and exits with code 1.\n" +
 			listsOfUsers + "\n\n" +
 			"If the user owns unlinked items, which may be logins, the command exits with code 1 unless you pass --namespaces.\n\n" +
 			"If you don't know the ID, pass --email or --name instead of USER, as in --email ada@example.com. The command searches\n" +

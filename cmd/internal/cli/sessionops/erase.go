@@ -51,6 +51,7 @@ func (e *EraseUser) Run(ctx context.Context, c output.Console, users []string) e
 			unmatched = append(unmatched, user)
 		}
 	}
+	faults = append(faults, checkNearby(ctx, &e.Remote, c, unmatched, withHistory))
 	if erased {
 		said, logout := c.Out, "The logout stays in force: the user ID and its time are kept for 400 days."
 		if e.Output == output.JSON {

@@ -83,25 +83,38 @@ func explainInvalid(err error, line string, like lookup) error {
 	return errors.Join(err, misread(line, like))
 }
 
-// misread returns an error if a line that is nobody's ID contains somebody's, in quotes, CSV, or JSON.
+// misread returns an error if a line that is nobody's ID contains somebody's, or a number that has lost its digits.
 func misread(line string, like lookup) error {
-	for _, id := range readings(line) {
+	parts := readings(line)
+	if scientific.MatchString(line) || slices.ContainsFunc(parts, scientific.MatchString) {
+		return fmt.Errorf("nothing was found for %s: a spreadsheet has probably rounded this ID, "+
+			"so export the list again with the column formatted as text", typed(clipped(line)))
+	}
+	for _, id := range parts {
 		ids, err := like(id)
 		if err != nil {
 			return err
 		}
-		if slices.Contains(ids, id) {
+		ids = slices.DeleteFunc(ids, func(other string) bool { return spelling.Fold(other) != spelling.Fold(id) })
+		if len(ids) > 0 {
 			return fmt.Errorf("nothing was found for %s: did you mean %s? IDs are taken literally, so give one per line, without quotes, other columns, or JSON",
-				typed(clipped(line)), typed(id))
+				typed(clipped(line)), alternatives(ids))
 		}
 	}
 	return nil
 }
 
-// jsonValue matches a string or a number in a line of JSON, which may be a part of a larger document.
-var jsonValue = regexp.MustCompile(`"(?:\\.|[^"\\])*"(?:\s*:)?|-?\d+`)
+var (
+	// jsonValue matches a string or a number in a line of JSON, which may be a part of a larger document.
+	jsonValue = regexp.MustCompile(`"(?:\\.|[^"\\])*"(?:\s*:)?|-?\d+`)
+	// scientific matches 1.08235E+20, but no hexadecimal ID such as 1e20.
+	scientific = regexp.MustCompile(`^\d(?:[.,]\d+[eE]\+?|[eE]\+)\d+$`)
+	// formattedNumber matches 4711.0 and 4,712. Its group is the part before the decimals.
+	formattedNumber = regexp.MustCompile(`^(\d{1,3}(?:[,.'’ \x{a0}\x{202f}]\d{3})+|\d+)(?:[.,]0+)?$`)
+	nonDigit        = regexp.MustCompile(`\D`)
+)
 
-// readings returns the first IDs that a line has if it's quoted, CSV, or JSON.
+// readings returns the first IDs that a line has if it's quoted, CSV, JSON, a row of a table, or a spreadsheet's number.
 func readings(line string) (ids []string) {
 	const most = 32
 	add := func(id string) {
@@ -109,7 +122,15 @@ func readings(line string) (ids []string) {
 			ids = append(ids, id)
 		}
 	}
+	addCell := func(cell string) {
+		cell = strings.Trim(cell, ` "'“”‘’[]<>,;=`)
+		if number := formattedNumber.FindStringSubmatch(cell); number != nil {
+			add(nonDigit.ReplaceAllString(number[1], ""))
+		}
+		add(cell)
+	}
 	text := trimBlanks(line)
+	addCell(text)
 	if strings.IndexAny(text, `"[{`) == 0 {
 		for _, value := range jsonValue.FindAllString(text, 4*most) {
 			if !strings.HasSuffix(value, ":") { // the name of a field
@@ -123,7 +144,17 @@ func readings(line string) (ids []string) {
 		columns.Comma, columns.LazyQuotes = separator, true
 		fields, _ := columns.Read() // a line that isn't CSV has no such reading
 		for _, field := range fields {
-			add(strings.Trim(field, ` "'“”‘’[]`))
+			addCell(field)
+		}
+	}
+	for word := range strings.FieldsFuncSeq(text, func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune("<>│", r) }) {
+		addCell(word)
+	}
+	// A bar usually ends the prefix of an ID, and github|42 isn't 42. But no prefix is empty or an address.
+	first, _, _ := strings.Cut(text, "|")
+	if first == "" && !strings.Contains(text, "| ") || strings.Contains(first, "@") {
+		for cell := range strings.SplitSeq(text, "|") {
+			addCell(cell)
 		}
 	}
 	return ids
@@ -185,16 +216,21 @@ func askIfKnown(ctx context.Context, r *remote.Remote, path string, out any) err
 
 // didYouMean returns an error that names those of the ids that look like the wanted one, or nil if there are none.
 func didYouMean(wanted string, ids []string) error {
-	const named = 5
 	alike := spelling.Alike(wanted, ids)
 	if len(alike) == 0 {
 		return nil
 	}
-	words := make([]string, 0, named)
-	for _, id := range alike[:min(len(alike), named)] {
+	return fmt.Errorf("nothing was found for %s: did you mean %s? IDs must match exactly", typed(wanted), alternatives(alike))
+}
+
+// alternatives joins the first few IDs with "or".
+func alternatives(ids []string) string {
+	const named = 5
+	var words []string
+	for _, id := range ids[:min(len(ids), named)] {
 		words = append(words, typed(id))
 	}
-	return fmt.Errorf("nothing was found for %s: did you mean %s? IDs must match exactly", typed(wanted), strings.Join(words, " or "))
+	return strings.Join(words, " or ")
 }
 
 // typed returns an id as it can be typed into a shell. It escapes what cannot be seen: blanks other than a space, and

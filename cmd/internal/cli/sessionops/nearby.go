@@ -2,10 +2,13 @@ package sessionops
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -14,83 +17,199 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// These limits keep suggestNearby cheap, even with a million users.
+// These limits keep checkNearby cheap, even with a million users.
 const (
-	nearbyPages    = 8 // pages of users to read
-	nearbyPrefixes = 8 // prefixes to try
-	nearbyNamed    = 5 // users to print
-	nearbyTime     = 3 * time.Second
+	nearbyPages    = 8                // pages of users to read
+	nearbyPrefixes = 8                // prefixes to try
+	nearbyTime     = 10 * time.Second // for a whole list
 )
 
 // prefixEnds are the characters that end the prefix of a user ID, as in auth0|ada.
 const prefixEnds = `|:/\`
 
-// suggestNearby prints the users whom somebody may have meant by an ID that has no sessions. They are only guesses, so it ignores
-// errors, and the command's exit code doesn't depend on them.
-func suggestNearby(ctx context.Context, r *remote.Remote, c output.Console, wanted string) {
-	ctx, cancel := context.WithTimeout(ctx, nearbyTime)
-	defer cancel()
-	ids := slices.Concat(usersWithPrefix(ctx, r, wanted), usersWithProfile(ctx, r, wanted))
-	ids = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(ids))), func(id string) bool { return id == wanted || id == "" })
-	if len(ids) == 0 {
-		return
-	}
-	var words []string
-	for _, id := range ids[:min(len(ids), nearbyNamed)] {
-		words = append(words, typed(id))
-	}
-	fmt.Fprintf(c.Err, "holdfast: for %s, did you mean %s?\n", typed(wanted), strings.Join(words, " or "))
-}
+var wholeNumber = regexp.MustCompile(`^\d+$`)
 
-// usersWithPrefix returns the users whose IDs differ from the wanted one by a provider's prefix, or by the domain of an address.
-func usersWithPrefix(ctx context.Context, r *remote.Remote, wanted string) []string {
-	plain := wanted[strings.LastIndexAny(wanted, prefixEnds)+1:]
-	if plain == "" {
+// userSet says which users checkNearby considers.
+type userSet int
+
+const (
+	loggedIn    userSet = iota
+	withHistory         // also those who are logged out
+)
+
+// checkNearby returns an error for each line that has matched nobody, but seems to mean another user. If it can't finish its
+// search, it only warns: a large cluster would otherwise fail the same list forever.
+func checkNearby(ctx context.Context, r *remote.Remote, c output.Console, unmatched []string, among userSet) error {
+	if len(unmatched) == 0 {
 		return nil
 	}
-	found, _, _ := listUsers(ctx, r, url.Values{"prefix": {plain + "@"}})
-	for _, prefix := range append(prefixesInUse(ctx, r), "") {
-		like, _ := usersLike(ctx, r, prefix+plain)
-		found = append(found, slices.DeleteFunc(like, func(id string) bool { return !strings.EqualFold(id, prefix+plain) })...)
+	ctx, cancel := context.WithTimeout(ctx, nearbyTime)
+	defer cancel()
+	n := &nearby{r: r, among: among}
+	n.findPrefixes(ctx)
+	n.findPadding(ctx)
+	n.findAddresses(ctx, unmatched)
+	var faults []error
+	checked := 0
+	for _, line := range unmatched {
+		if ids := n.meantBy(ctx, line); len(ids) > 0 {
+			faults = append(faults, fmt.Errorf("nothing was found for %s: did you mean %s? "+
+				"Pass that ID instead, or leave this one out if it's somebody else", typed(clipped(line)), alternatives(ids)))
+		}
+		if n.err == nil {
+			checked++
+		}
 	}
-	return found
+	if n.err != nil {
+		fmt.Fprintf(c.Err, "holdfast: couldn't check whether %s and %d more stand for other users: %v\n",
+			typed(clipped(unmatched[checked])), len(unmatched)-checked-1, n.err)
+	}
+	return errors.Join(faults...)
 }
 
-// prefixesInUse returns the prefixes of some user IDs. After each page, it skips the other users with the same prefix.
-func prefixesInUse(ctx context.Context, r *remote.Remote) (prefixes []string) {
+// nearby finds the users whom a text may mean, although it isn't their ID.
+type nearby struct {
+	r         *remote.Remote
+	among     userSet
+	prefixes  []string      // of some user IDs
+	widths    []int         // of some numeric IDs that begin with 0
+	addressed []sessionView // the sessions that have one of the addresses in the list
+	err       error         // of the first failed request, after which no more are sent
+}
+
+// users returns one page of users, and the cursor of the next.
+func (n *nearby) users(ctx context.Context, query url.Values) (ids []string, next string) {
+	if n.err == nil && session.ValidUserID(query.Get("prefix")) == nil {
+		ids, next, n.err = listUsers(ctx, n.r, query)
+	}
+	return ids, next
+}
+
+// findPrefixes samples the prefixes of user IDs. After each page, it skips the other users with the same prefix.
+func (n *nearby) findPrefixes(ctx context.Context) {
 	prefixOf := func(id string) string { return id[:strings.LastIndexAny(id, prefixEnds)+1] }
 	query := url.Values{}
 	for range nearbyPages {
-		ids, next, _ := listUsers(ctx, r, query)
+		ids, next := n.users(ctx, query)
 		for _, id := range append(ids, next) {
-			if prefix := prefixOf(id); prefix != "" && len(prefixes) < nearbyPrefixes && !slices.Contains(prefixes, prefix) {
-				prefixes = append(prefixes, prefix)
+			outer := id[:strings.IndexAny(id, prefixEnds)+1] // corp: in corp:auth0|ada
+			for _, prefix := range []string{prefixOf(id), outer} {
+				if prefix != "" && len(n.prefixes) < nearbyPrefixes && !slices.Contains(n.prefixes, prefix) {
+					n.prefixes = append(n.prefixes, prefix)
+				}
 			}
 		}
 		if next == "" {
-			break
+			return
 		}
 		if prefix := prefixOf(next); prefix != "" { // a cursor is the next user's ID
 			next = prefix + "\U0010FFFF"
 		}
 		query.Set("cursor", next)
 	}
-	return prefixes
 }
 
-// usersWithProfile returns the users whose email address or name is text. It sends only one request, so it can miss users in a
-// large cluster.
-func usersWithProfile(ctx context.Context, r *remote.Remote, text string) (ids []string) {
-	query := url.Values{"name": {text}}
-	if strings.Contains(text, "@") {
-		query = url.Values{"email": {text}}
+// findPadding samples the lengths of numeric IDs with leading zeros, which a spreadsheet removes.
+func (n *nearby) findPadding(ctx context.Context) {
+	ids, _ := n.users(ctx, url.Values{"prefix": {"0"}})
+	for _, id := range ids {
+		if wholeNumber.MatchString(id) && !slices.Contains(n.widths, len(id)) {
+			n.widths = append(n.widths, len(id))
+		}
 	}
+}
+
+// findAddresses searches for all email addresses in the lines, with one pass over the sessions for each thousand.
+func (n *nearby) findAddresses(ctx context.Context, lines []string) {
+	var addresses []string
+	for _, line := range lines {
+		addresses = append(addresses, addressesOf(line)...)
+	}
+	for some := range slices.Chunk(addresses, session.MaxSearchedEmails) {
+		if n.err == nil {
+			var found []sessionView
+			found, _, n.err = searchTogether(ctx, n.r, some, "", nil)
+			n.addressed = append(n.addressed, found...)
+		}
+	}
+}
+
+func addressesOf(line string) []string {
+	return slices.DeleteFunc(append(readings(line), line), func(text string) bool {
+		return !bareAddress.MatchString(text) || len(text) > session.MaxEmailBytes
+	})
+}
+
+// meantBy returns the users whom a line may mean, sorted.
+func (n *nearby) meantBy(ctx context.Context, line string) (ids []string) {
+	for _, address := range addressesOf(line) {
+		ids = append(ids, usersMatching(n.addressed, ProfileFilter{Email: address})...)
+	}
+	// An ID that has a history is a user who is logged out. So 42 doesn't mean github|42, or somebody who calls themselves 42.
+	known, _ := n.users(ctx, url.Values{"prefix": {line}, "whole": {"true"}})
+	if !slices.Contains(known, line) {
+		ids = append(ids, n.withName(ctx, line)...)
+		for _, part := range append(readings(line), line) {
+			ids = append(ids, n.withLongerID(ctx, part)...)
+			ids = append(ids, n.roundedTo(ctx, part)...)
+		}
+	}
+	return slices.DeleteFunc(session.SortedKeys(ids), func(id string) bool { return id == line })
+}
+
+// withName returns the users who have a login name. It sends only one request, so it can miss users in a large cluster.
+func (n *nearby) withName(ctx context.Context, name string) []string {
 	var page struct{ Sessions []sessionView }
-	_ = r.Ask(ctx, http.MethodGet, "/api/sessions/?"+query.Encode(), &page)
-	for _, s := range page.Sessions {
-		if s.Act.Sub == "" && profileFilter(query).Matches(&session.Profile{Email: s.Email, Name: s.Name}) {
+	if n.err == nil {
+		n.err = n.r.Ask(ctx, http.MethodGet, "/api/sessions/?"+url.Values{"name": {name}}.Encode(), &page)
+	}
+	return usersMatching(page.Sessions, ProfileFilter{Name: name})
+}
+
+func usersMatching(sessions []sessionView, filter ProfileFilter) (ids []string) {
+	for _, s := range sessions {
+		if s.isOf(filter) {
 			ids = append(ids, s.UserID)
 		}
 	}
 	return ids
+}
+
+// withLongerID returns the users whose ID is the text with a provider's prefix, leading zeros, or the domain of an address.
+func (n *nearby) withLongerID(ctx context.Context, text string) (found []string) {
+	var longer []string
+	for _, prefix := range n.prefixes {
+		longer = append(longer, prefix+text)
+	}
+	for _, width := range n.widths {
+		if wholeNumber.MatchString(text) && width > len(text) {
+			longer = append(longer, strings.Repeat("0", width-len(text))+text)
+		}
+	}
+	for _, wanted := range longer {
+		ids, _ := n.users(ctx, url.Values{"prefix": {wanted}, "whole": {strconv.FormatBool(n.among == withHistory)}})
+		found = append(found, slices.DeleteFunc(ids, func(id string) bool { return !strings.EqualFold(id, wanted) })...)
+	}
+	ids, _ := n.users(ctx, url.Values{"prefix": {text + "@"}})
+	return append(found, slices.DeleteFunc(ids, func(id string) bool {
+		name, _, _ := strings.Cut(id, "@")
+		return !strings.EqualFold(name, text)
+	})...)
+}
+
+// roundedTo returns the users whose numeric ID becomes the text in a spreadsheet, which keeps 15 digits, or in a float64.
+func (n *nearby) roundedTo(ctx context.Context, text string) []string {
+	const kept = 15
+	if len(text) <= kept || !wholeNumber.MatchString(text) {
+		return nil
+	}
+	ids, _ := n.users(ctx, url.Values{"prefix": {text[:kept-1]}}) // rounding may have changed the last one
+	return slices.DeleteFunc(ids, func(id string) bool {
+		if len(id) != len(text) || !wholeNumber.MatchString(id) {
+			return true
+		}
+		float, _ := strconv.ParseFloat(id, 64)
+		cut := id[:kept] + strings.Repeat("0", len(id)-kept)
+		return text != cut && text != strconv.FormatFloat(float, 'f', -1, 64) && text != strconv.FormatFloat(float, 'f', 0, 64)
+	})
 }

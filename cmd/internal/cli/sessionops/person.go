@@ -81,8 +81,7 @@ func findPerson(ctx context.Context, r *remote.Remote, c output.Console, filter 
 	wanted := strings.Join(flags, " ")
 	var matching []sessionView
 	for _, s := range results {
-		// The profile of an impersonation may describe either the user or the staff member.
-		if s.UserID != "" && s.Act.Sub == "" && filter.Matches(&session.Profile{Email: s.Email, Name: s.Name}) {
+		if s.isOf(filter) {
 			matching = append(matching, s)
 		}
 	}
@@ -114,6 +113,12 @@ func findPerson(ctx context.Context, r *remote.Remote, c output.Console, filter 
 		return match, nil
 	}
 	return reached[0], nil
+}
+
+// isOf reports whether the session's user has the filter's address and name. The profile of an impersonation doesn't count,
+// because it may describe either the user or the staff member.
+func (s *sessionView) isOf(filter ProfileFilter) bool {
+	return s.UserID != "" && s.Act.Sub == "" && filter.Matches(&session.Profile{Email: s.Email, Name: s.Name})
 }
 
 // peopleOf groups sessions by person, sorted by user ID and tenant.

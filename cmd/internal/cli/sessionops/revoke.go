@@ -147,8 +147,8 @@ func RevokeUsers(ctx context.Context, r *remote.Remote, c output.Console, users 
 	unmatched, err := revokeEach(ctx, r, c, users, nil, o)
 	if len(unmatched) > 0 {
 		fmt.Fprintln(c.Err, "holdfast: USER is a user ID; to log someone out by email address or login name, use --email or --name")
-		suggestNearby(ctx, r, c, unmatched[0])
 	}
+	err = errors.Join(err, checkNearby(ctx, r, c, unmatched, loggedIn))
 	sayUnmatched(c, "sessions", unmatched, users)
 	return err
 }

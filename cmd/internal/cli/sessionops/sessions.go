@@ -76,11 +76,13 @@ func List(ctx context.Context, r *remote.Remote, c output.Console, user, tenant 
 	case listed > 0:
 		return nil
 	case user != "":
-		err := hintAtUser(ctx, r, c, "sessions", user)
-		if err == nil {
-			suggestNearby(ctx, r, c, user)
+		if err := hintAtUser(ctx, r, c, "sessions", user); err != nil {
+			return err
 		}
-		return err
+		if guess := checkNearby(ctx, r, c, []string{user}, withHistory); guess != nil { // the empty list is right all the same
+			fmt.Fprintf(c.Err, "holdfast: %v\n", guess)
+		}
+		return nil
 	case tenant != "":
 		return hintAtTenant(ctx, r, c, "sessions", tenant)
 	}
