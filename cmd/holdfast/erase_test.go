@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"os"
@@ -82,6 +83,53 @@ func TestEraseUser_StaysWithinTenantAndNamespaces(t *testing.T) {
 	if n.accepts(tokens["shop"]) || !n.accepts(tokens["office"]) {
 		t.Error("the wrong session has ended")
 	}
+}
+
+func TestEraseUser_SkipsAnIDOfSeveralPeople(t *testing.T) {
+	n := startLoneNode(t)
+	keys := map[string]string{}
+	for _, tenant := range []string{"shop", "office", "closed"} {
+		created := n.says(exitDone, strings.Fields("keys create --role service --name "+tenant+" --tenant "+tenant+" --namespaces "+tenant))
+		keys[tenant] = regexp.MustCompile(`hfk_[\w-]{43}`).FindString(created)
+	}
+	tokens := map[string]string{}
+	for user, tenants := range map[string][]string{
+		"two-keys": {"shop", "office"}, "no-tenant": {"shop", ""}, "keyless": {"shop", "a"}, "revoked-key": {"closed", ""}, "items": {"shop"},
+		"one-key": {"shop"}, "no-keys": {"a", "b", ""},
+	} {
+		for _, tenant := range tenants {
+			body := `{"user_id":"` + user + `"}`
+			if tenant != "" {
+				body = `{"user_id":"` + user + `","tenant_id":"` + tenant + `"}`
+			}
+			tokens[user] = n.logIn(cmp.Or(keys[tenant], n.Cluster.Service), body)
+		}
+	}
+	n.Ask("PUT", "/api/items/office/draft/", "Bearer "+keys["office"], "text", "Holdfast-TTL", "600", "Holdfast-Owner", "items")
+	n.says(exitDone, strings.Fields("keys revoke closed"))
+	erase := func(body string) int {
+		return n.Ask("POST", "/cluster/users/erase/", "Bearer "+n.Cluster.Operator, body).Status
+	}
+
+	for user, tenants := range map[string]string{
+		"two-keys": "office, shop", "no-tenant": "shop", "keyless": "shop", "revoked-key": "closed", "items": "office, shop",
+	} {
+		n.says(exitDone, []string{"sessions", "erase-user", user, "--dry-run"}, "own keys: "+tenants+")")
+		n.says(exitFailed, []string{"sessions", "erase-user", user, "--yes"}, "wasn't erased", "own keys: "+tenants+")")
+		if status := erase(`{"user_id":"` + user + `"}`); status != http.StatusConflict || !n.accepts(tokens[user]) {
+			t.Errorf("%s: status %d", user, status)
+		}
+	}
+
+	n.says(exitDone, strings.Fields("sessions revoke-user one-key")) // by a key without a tenant
+	n.says(exitDone, strings.Fields("sessions erase-user --yes one-key"), "erased")
+	n.says(exitDone, strings.Fields("sessions erase-user --yes no-keys"), "erased 3 sessions")
+	n.says(exitDone, strings.Fields("sessions erase-user --yes no-tenant --tenant-id shop"), "erased 1 session")
+	n.says(exitDone, strings.Fields("sessions erase-user --yes no-tenant"), "erased 1 session")
+	if status := erase(`{"user_id":"two-keys","all_tenants":true}`); status != http.StatusOK || n.accepts(tokens["two-keys"]) {
+		t.Errorf("with all_tenants: status %d", status)
+	}
+	n.says(exitDone, strings.Fields("audit --action user.erase"), `"all_tenants":true`)
 }
 
 func TestSessionsVerbs_NameTheIDInAnExportedLine(t *testing.T) {

@@ -196,7 +196,8 @@ func (p *program) sessionsEraseUserVerb() *cobra.Command {
 	return p.command(verb{
 		use: "erase-user USER", short: "delete a person's sessions, items, events, and login history (operator key)", args: 1,
 		long: "Logs a user out everywhere, in all tenants, and deletes the user's items, events, and login history. Then it prints which\n" +
-			"copies remain, and how to remove them. If the same ID is a different person in each tenant, add --tenant-id.\n" +
+			"copies remain, and how to remove them. If the ID occurs both in a tenant with its own key and elsewhere, it may be several\n" +
+			"people. The command then asks whether to erase them all. With --yes, it skips that ID and exits with code 1, so add --tenant-id.\n" +
 			listsOfUsers,
 		flags: e.Flags, check: e.Check, interruptible: true,
 		run: func(ctx context.Context, args []string) error {

@@ -82,13 +82,14 @@ Redis values and items without an owner aren't linked to a user, so delete them 
 `
 
 // send asks a node to erase a user. It leaves out the limits that aren't set, because earlier releases reject them.
-func (e *EraseUser) send(ctx context.Context, query, user string) (erased operator.Erased, err error) {
+func (e *EraseUser) send(ctx context.Context, query, user string, allTenants bool) (erased operator.Erased, err error) {
 	err = e.Send(ctx, http.MethodPost, "/cluster/users/erase/"+query, struct {
 		User       string   `json:"user_id"`
 		Owners     []string `json:"owners"`
 		Tenant     string   `json:"tenant_id,omitempty"`
 		Namespaces []string `json:"namespaces,omitempty"`
-	}{user, e.owners, e.tenant, e.namespaces}, &erased)
+		AllTenants bool     `json:"all_tenants,omitempty"`
+	}{user, e.owners, e.tenant, e.namespaces, allTenants}, &erased)
 	return erased, err
 }
 
@@ -100,13 +101,13 @@ func isEmpty(e *operator.Erased) bool {
 func (e *EraseUser) preview(ctx context.Context, user string) (operator.Erased, error) {
 	like := func(id string) ([]string, error) {
 		if id != user { // the search for users misses those who only own items
-			if found, err := e.send(ctx, "?dry_run", id); err != nil || !isEmpty(&found) {
+			if found, err := e.send(ctx, "?dry_run", id, false); err != nil || !isEmpty(&found) {
 				return []string{id}, err
 			}
 		}
 		return usersLike(ctx, &e.Remote, id)
 	}
-	found, err := e.send(ctx, "?dry_run", user)
+	found, err := e.send(ctx, "?dry_run", user, false)
 	if err != nil || !isEmpty(&found) {
 		return found, explainInvalid(err, user, like)
 	}
@@ -125,15 +126,24 @@ func (e *EraseUser) eraseOne(ctx context.Context, c output.Console, user string)
 	if e.dryRun {
 		return !isEmpty(&found), e.report(c, "would erase", user, &found)
 	}
+	severalPeople := len(found.Separate) > 0
+	if severalPeople && (e.yes || !c.Interactive()) {
+		return false, fmt.Errorf("%s wasn't erased, because that ID may be several people (tenants with their own keys: %s): add --tenant-id, "+
+			"or run the command in a terminal without --yes to erase them all", typed(user), output.Listed(found.Separate))
+	}
 	if !e.yes {
 		describeErased(c.Err, "this erases", user, &found)
-		if err := c.Confirm(ctx, "Erase them permanently? [yes/no] "); err != nil {
+		question := "Erase them permanently? [yes/no] "
+		if severalPeople {
+			question = "Erase all of these people permanently? [yes/no] "
+		}
+		if err := c.Confirm(ctx, question); err != nil {
 			return false, err
 		}
 	}
 	var total operator.Erased
 	for !total.Done {
-		part, err := e.send(ctx, "", user)
+		part, err := e.send(ctx, "", user, severalPeople)
 		if err != nil {
 			return false, fmt.Errorf("%s may be only partly erased, so run the command again: %w", typed(user), err)
 		}
@@ -142,7 +152,7 @@ func (e *EraseUser) eraseOne(ctx context.Context, c output.Console, user string)
 	}
 	// If a node has failed halfway, the one that continued has found less.
 	found.Sessions, found.Items, found.Events = max(total.Sessions, found.Sessions), max(total.Items, found.Items), max(total.Events, found.Events)
-	found.Done, found.Missing = true, total.Missing
+	found.Done, found.Missing, found.Separate = true, total.Missing, nil
 	return !isEmpty(&found), errors.Join(e.report(c, "erased", user, &found), stillAccepting(found.Missing))
 }
 
@@ -179,6 +189,10 @@ func describeErased(w io.Writer, verb, user string, counts *operator.Erased) {
 	fmt.Fprintln(w)
 	if n := len(counts.Namespaces); n > 0 {
 		fmt.Fprintf(w, "  items in the %s %s\n", output.Plural(n, "namespace"), output.Listed(counts.Namespaces))
+	}
+	if len(counts.Separate) > 0 {
+		fmt.Fprintf(w, "  this ID may be several people (tenants with their own keys: %s); to erase only one, add --tenant-id\n",
+			output.Listed(counts.Separate))
 	}
 	if counts.Impersonations > 0 {
 		fmt.Fprintf(w, "  the address and device in %s of impersonated users\n", output.Count(counts.Impersonations, "event"))
