@@ -14,7 +14,7 @@ class ClusterRunner(DiscoverRunner):
 
     def setup_test_environment(self, **kwargs):
         super().setup_test_environment(**kwargs)
-        ClusterRunner.cluster = Cluster()
+        ClusterRunner.cluster = Cluster("--writable-keys", "plan")
         settings.HOLDFAST = self.settings()
 
     @classmethod
