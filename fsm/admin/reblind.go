@@ -16,8 +16,8 @@ var errArchiveKey = session.ErrInvalidRequest.With("nothing was changed: the bac
 // the archive to the blinding key of this cluster. A nil reblinder changes nothing.
 type reblinder struct{ from, to *session.Blinder }
 
-// archiveBlinding decrypts the blinding key of an archive. It returns nil if the restore does
-// not need it.
+// archiveBlinding decrypts the blinding key of an archive. It returns nil if the restore goes
+// without the archive's values.
 func (s *Admin) archiveBlinding(held *format.Contents, mode format.RestoreMode) (*session.Blinder, error) {
 	if held.Values == 0 || mode == format.RestoreNone {
 		return nil, nil
@@ -34,6 +34,8 @@ func (s *Admin) archiveBlinding(held *format.Contents, mode format.RestoreMode) 
 	}
 	key, ok := session.FindBlindingKey(keys, held.BlindingKey)
 	switch {
+	case !ok && held.Values == held.Marks: // FLUSHALL keeps marks, so an operator who has lost the key can't remove them
+		return nil, nil
 	case !ok && err != nil:
 		return nil, session.ErrInvalidRequest.With("nothing was changed: the backup needs a former cluster key: %v", err)
 	case !ok:

@@ -87,6 +87,20 @@ func TestRestore_ValuesIntoNewCluster(t *testing.T) {
 	}
 }
 
+// An operator who has lost the cluster key flushes all values, to make a backup that needs no key.
+func TestRestore_FinalDeletesAloneNeedNoKey(t *testing.T) {
+	var old, keys atomic.Pointer[[][]byte]
+	from := NewValueLog(t, ClusterKeys(&old, 1)).Members[0]
+	from.Change(SetOp("lives", "then", 0), SetOp("ended", "then", 0))
+	from.Change(session.ValueOp{Kind: session.DeleteValue, Key: "ended", Final: true})
+	must.Do(t, from.FlushValues(t.Context(), "app"))
+	m := NewValueLog(t, ClusterKeys(&keys, 2)).Members[0]
+	m.MustRestore(from.Saved(), "all")
+	if n := m.Meta().Items; n != 0 {
+		t.Errorf("%d items were restored, whose keys this cluster can't read", n)
+	}
+}
+
 func TestSets_MembersAreHiddenAndSurviveARestoreUnderAnotherKey(t *testing.T) {
 	var old, keys atomic.Pointer[[][]byte]
 	from := NewValueLog(t, ClusterKeys(&old, 1)).Members[0]

@@ -30,6 +30,7 @@ type Contents struct {
 	Level       uint16    // feature level of the cluster that wrote the archive; clusters below that level cannot restore it
 	Values      uint64    // items that are values of the Redis port
 	FirstValue  [2][]byte // the key and the record of the first of them
+	Marks       uint64    // values that are only the mark of a final deletion
 	BlindingKey []byte    // encrypted; nil if the cluster has never had a value
 	Documents   uint64    // settings of the cluster itself
 	Audits      uint64    // entries of the audit trail
@@ -124,6 +125,9 @@ func (a *archiveChecker) pair(key, value []byte) error {
 		if is, err = DecodeArchivedItem(key, value); is.Kind != session.NoValue {
 			if a.Values++; a.Values == 1 {
 				a.FirstValue = [2][]byte{bytes.Clone(key), bytes.Clone(value)}
+			}
+			if is.Kind == session.FinallyDeleted {
+				a.Marks++
 			}
 		} else if len(is.Value) > session.SmallItemBytes && a.Level < LevelOutages {
 			err = errMalformed
