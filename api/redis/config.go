@@ -47,6 +47,7 @@ type Config struct {
 	// that this node has acknowledged.
 	Local bool
 	// FinalDelete are glob patterns of keys. Once DEL or UNLINK has deleted such a key, SET does not create it again.
+	// The default is the session keys of known frameworks, and the single word "none" means no key.
 	FinalDelete []string
 	// ExpireSlack is added to the expiry of keys that live for ten minutes or longer. An EXPIRE that moves the expiry by
 	// less than that changes nothing, and costs no write. 0 disables it.

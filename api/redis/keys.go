@@ -1,7 +1,6 @@
 package redis
 
 import (
-	"slices"
 	"strings"
 	"time"
 
@@ -51,12 +50,7 @@ func kindName(kind session.ValueKind) string {
 
 // deletion returns the operation that deletes a key for DEL and UNLINK.
 func (s *Server) deletion(key string) session.ValueOp {
-	return session.ValueOp{Kind: session.DeleteValue, Key: key, Final: MatchesAny(s.cfg.FinalDelete, key)}
-}
-
-// MatchesAny reports whether a key matches one of the glob patterns.
-func MatchesAny(patterns []string, key string) bool {
-	return slices.ContainsFunc(patterns, func(pattern string) bool { return matches(pattern, key) })
+	return session.ValueOp{Kind: session.DeleteValue, Key: key, Final: s.deletesFinally(key)}
 }
 
 func changeDelete(st *step) string {

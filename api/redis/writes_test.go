@@ -263,6 +263,45 @@ func TestFinalDelete_IgnoresLateWrites(t *testing.T) {
 	})
 }
 
+// expressKey has the form of connect-redis's keys.
+const expressKey = "sess:kT3-x9Qz_7bVn2LpR8sYw4HdJ6mCf1Ge"
+
+func TestFinalDelete_ChoosesKeys(t *testing.T) {
+	id := func(length int) string { return strings.Repeat("k3x9q0z7", 8)[:length] }
+	hex := func(length int) string { return strings.Repeat("0a1b2c3d", 8)[:length] }
+	for _, row := range []struct {
+		patterns      []string
+		final, reused []string
+	}{
+		{
+			final: []string{
+				expressKey, "scs:session:" + id(43),
+				":1:django.contrib.sessions.cache" + id(32), "shop:eu:2:django.contrib.sessions.cache" + id(32),
+				"2::" + hex(64), "_session_id:2::" + hex(64), "shop:production:_session_id:2::" + hex(64),
+			},
+			reused: []string{
+				"", "sess:", "sess:42", "sess:" + hex(32), "sess:" + strings.ToUpper(hex(32)), "sess:" + id(20) + "@example.com",
+				expressKey + "_LOCK", "lock:" + expressKey, "sess:" + id(33), "page12::" + hex(64), "2::" + id(64),
+				":1:django.contrib.sessions.cached_db" + id(32), "session:" + id(43), "sf_s" + hex(32), "PHPREDIS_SESSION:" + id(32),
+			},
+		},
+		{patterns: []string{"session:*", "sf_s*"}, final: []string{"session:1", "sf_s1"}, reused: []string{expressKey}},
+		{patterns: []string{"none"}, reused: []string{expressKey, "none"}},
+	} {
+		inFakeTime(t, func(c *redis.Config) { c.FinalDelete = row.patterns }, func(t *testing.T, _ *served, p *pipes) {
+			c := p.dial(t)
+			for reply, keys := range map[string][]string{"(nil)": row.final, `"second"`: row.reused} {
+				for _, key := range keys {
+					c.want("OK", "SET", key, "first")
+					c.want("(integer) 1", "DEL", key)
+					c.want("OK", "SET", key, "second")
+					c.want(reply, "GET", key)
+				}
+			}
+		})
+	}
+}
+
 // To change a value but not its expiry, many applications write it back with the TTL that they have read.
 func TestExpiry_CopiedTTLRunsOut(t *testing.T) {
 	for read, option := range map[string]string{"TTL": "EX", "PTTL": "PX"} {

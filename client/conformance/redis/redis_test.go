@@ -13,7 +13,7 @@ func TestApplications_RunUnchanged(t *testing.T) {
 	if !testing.Short() {
 		need(t, "haproxy")
 	}
-	cluster := nodes.Start(t, "--redis-final-delete", "sess:*,scs:session:*")
+	cluster := nodes.Start(t)
 	port := redisPort{password: cluster.RedisKey}
 	for _, node := range cluster.Nodes {
 		port.nodes = append(port.nodes, node.Redis)

@@ -27,7 +27,7 @@ type shop struct {
 	repeats     bool // the Redis client repeats commands whose connection has ended, so no request fails
 	lists       bool // /users lists the users of all sessions
 	locks       bool // concurrent requests of one session wait for each other
-	finalDelete bool // the nodes have --redis-final-delete for its sessions
+	finalDelete bool // a late request can't undo a logout
 }
 
 var (
