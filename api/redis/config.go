@@ -49,8 +49,8 @@ type Config struct {
 	// FinalDelete are glob patterns of keys. Once DEL or UNLINK has deleted such a key, SET does not create it again.
 	// The default is the session keys of known frameworks, and the single word "none" means no key.
 	FinalDelete []string
-	// ExpireSlack is added to the expiry of keys that live for ten minutes or longer. An EXPIRE that moves the expiry by
-	// less than that changes nothing, and costs no write. 0 disables it.
+	// ExpireSlack is added to the expiry of a session when a client renews it, so that the next renewals cost no write.
+	// Sessions are the keys with final deletes, and PHP's. 0 disables it.
 	ExpireSlack time.Duration
 	// MaxConnections limits the open connections (default 8192).
 	MaxConnections int

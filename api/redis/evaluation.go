@@ -30,7 +30,7 @@ func (e *evaluation) value(i int) *session.Value { return e.v.value(e.keys[i]) }
 // remaining returns the reply to PTTL.
 func (e *evaluation) remaining(i int) int64 {
 	if v := e.value(i); v.Kind != session.NoValue {
-		return e.st.srv.slack.remaining(v, e.v.now)
+		return remaining(v, e.v.now)
 	}
 	return -2
 }

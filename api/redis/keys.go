@@ -190,7 +190,7 @@ func expiryCondition(options [][]byte) (condition session.ValueCondition, onlyEx
 func respondWithExpiry(unit time.Duration, absolute bool) func(w *resp.Writer, st *step) {
 	return func(w *resp.Writer, st *step) {
 		v := &st.values[0]
-		ms := st.srv.slack.remaining(v, st.now)
+		ms := remaining(v, st.now)
 		switch {
 		case v.Kind == session.NoValue:
 			w.Int(-2)

@@ -72,9 +72,9 @@ func (st *step) anyExpiry(n int64, unit time.Duration, absolute bool) (session.V
 		return session.ValueExpiry{}, st.invalidExpiry()
 	}
 	if absolute {
-		return st.srv.slack.at(n*perUnit, now, st.srv.cfg.ClockGap()), ""
+		return expiryAt(n*perUnit, st.srv.cfg.ClockGap()), ""
 	}
-	return st.srv.slack.after(n*perUnit, now), ""
+	return expiryAfter(n*perUnit, now), ""
 }
 
 func (st *step) invalidExpiry() string {

@@ -97,43 +97,43 @@ func (c *conn) readOnce(r session.ReadValues) (session.ValuesRead, error) {
 
 // changeSome executes operations that fit into one change. It does not write to the log if they change nothing.
 func (c *conn) changeSome(ops []session.ValueOp) ([]session.ValueResult, error) {
-	if keys := keysOf(ops); c.seemToChangeNothing(ops, keys) {
-		found, err := c.read(session.ReadValues{Keys: keys, Strong: true})
-		if err != nil {
+	tried := c.tryLocally(ops)
+	if tried.changesNothing {
+		var err error
+		if tried, err = c.try(ops, session.ReadValues{Strong: true}); err != nil {
 			return nil, err
 		}
-		if results, nothing := c.try(ops, keys, found); nothing {
-			return results, nil
-		}
+	}
+	if tried.changesNothing {
+		return tried.results, nil
 	}
 	defer c.endTurn()
-	return c.changeOnce(session.ChangeValues{Namespace: c.client.namespace, Ops: ops})
+	return c.changeOnce(session.ChangeValues{Namespace: c.client.namespace, Ops: tried.ops})
 }
 
-func keysOf(ops []session.ValueOp) []string {
-	keys := make([]string, len(ops))
-	for i := range ops {
-		keys[i] = ops[i].Key
-	}
-	return keys
+// trial is the outcome of operations on a view.
+type trial struct {
+	ops            []session.ValueOp // to propose, with their slack
+	results        []session.ValueResult
+	changesNothing bool
 }
 
-// seemToChangeNothing reports whether operations are without effect on this node's copy, which may be outdated. In most
-// cases, the first operation decides.
-func (c *conn) seemToChangeNothing(ops []session.ValueOp, keys []string) bool {
-	if !mayChangeNothing(ops) {
-		return false
-	}
-	for _, n := range []int{1, len(ops)} {
-		found, err := c.read(session.ReadValues{Keys: keys[:n], Hint: true})
+// tryLocally tries operations on this node's copy, which may be outdated. Unless one of them may renew a session, it
+// skips that if they obviously change something. In most cases, the first operation decides.
+func (c *conn) tryLocally(ops []session.ValueOp) trial {
+	try := func(some []session.ValueOp) trial {
+		tried, err := c.try(some, session.ReadValues{Hint: true})
 		if err != nil {
-			return false
+			return trial{ops: some}
 		}
-		if _, nothing := c.try(ops[:n], keys[:n], found); !nothing || n == len(ops) {
-			return nothing
-		}
+		return tried
 	}
-	return true
+	switch {
+	case slices.ContainsFunc(ops, c.srv.mayRenew):
+	case !mayChangeNothing(ops), len(ops) > 1 && !try(ops[:1]).changesNothing:
+		return trial{ops: ops}
+	}
+	return try(ops)
 }
 
 // mayChangeNothing reports whether the operations might all be without effect, so that it is worth looking.
@@ -146,16 +146,24 @@ func mayChangeNothing(ops []session.ValueOp) bool {
 	return true
 }
 
-// try executes operations on a view of the values, and reports whether they change nothing.
-func (c *conn) try(ops []session.ValueOp, keys []string, found session.ValuesRead) (results []session.ValueResult, nothing bool) {
-	v := newView(c.srv.slack, keys, found)
-	results = make([]session.ValueResult, len(ops))
+// try reads the keys of operations in the given way, and executes the operations on a view of their values.
+func (c *conn) try(ops []session.ValueOp, r session.ReadValues) (trial, error) {
+	r.Keys = make([]string, len(ops))
 	for i := range ops {
-		if results[i] = v.change(ops[i]); len(v.ops) > 0 {
-			return nil, false
-		}
+		r.Keys[i] = ops[i].Key
 	}
-	return results, true
+	found, err := c.read(r)
+	if err != nil {
+		return trial{}, err
+	}
+	v := newView(c.srv, r.Keys, found)
+	tried := trial{ops: make([]session.ValueOp, len(ops)), results: make([]session.ValueResult, len(ops))}
+	for i := range ops {
+		tried.ops[i] = v.withSlack(ops[i])
+		tried.results[i] = v.apply(tried.ops[i])
+	}
+	tried.changesNothing = len(v.ops) == 0
+	return tried, nil
 }
 
 // transact executes commands that read and change values, all at once. It tries them on a view of the current values, and
@@ -182,7 +190,7 @@ func (c *conn) transact(steps []step, watched watches, begin func()) (ok bool, e
 		if err != nil {
 			return false, err
 		}
-		v := newView(c.srv.slack, keys, found)
+		v := newView(c.srv, keys, found)
 		for name, revision := range watched {
 			if v.read[v.position[name.key]].Revision != revision {
 				return false, nil
@@ -203,7 +211,7 @@ func (c *conn) transact(steps []step, watched watches, begin func()) (ok bool, e
 		if err == nil {
 			c.endTurn()
 			begin()
-			v = newView(c.srv.slack, keys, found)
+			v = newView(c.srv, keys, found)
 			for i := range steps {
 				v.execute(&steps[i])
 				steps[i].reply(c, v)

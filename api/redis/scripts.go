@@ -271,7 +271,7 @@ func extendLock(e *evaluation) {
 	if string(e.arg(2)) == "0" {
 		ms += left
 	}
-	e.v.change(session.ValueOp{Kind: session.ExpireValue, Key: e.keys[0], Expiry: e.st.srv.slack.after(ms, time.Now())})
+	e.v.change(session.ValueOp{Kind: session.ExpireValue, Key: e.keys[0], Expiry: expiryAfter(ms, time.Now())})
 	e.w.Int(1)
 }
 

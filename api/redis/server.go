@@ -18,7 +18,6 @@ import (
 type Server struct {
 	rejected *prometheus.CounterVec
 	cfg      Config
-	slack    expirySlack
 	finalKey func(key string) bool // nil if no deletion is final
 	commands map[string]*command
 	unknown  *command // counts the commands that were rejected
@@ -48,7 +47,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	cfg.setDefaults()
 	s := &Server{
-		cfg: cfg, slack: expirySlack(cfg.ExpireSlack), finalKey: FinalKeys(cfg.FinalDelete),
+		cfg: cfg, finalKey: FinalKeys(cfg.FinalDelete),
 		commands: commandTable(), unknown: &command{name: "unknown"}, probe: &command{name: "probe"}, scripts: newScripts(),
 		started: time.Now(), conns: make(map[*conn]time.Time), turns: turns{taken: semaphore.NewWeighted(turnBytes)},
 	}

@@ -10,8 +10,8 @@ import (
 // view is a private copy of some values, on which a node tries operations before it proposes them. It collects those that
 // change anything.
 type view struct {
-	slack expirySlack
-	now   session.Time
+	srv *Server
+	now session.Time
 
 	position map[string]int // of each key in keys and values
 	keys     []string
@@ -20,8 +20,8 @@ type view struct {
 	ops      []session.ValueOp
 }
 
-func newView(slack expirySlack, keys []string, read session.ValuesRead) *view {
-	v := &view{slack: slack, now: read.Now, position: make(map[string]int, len(keys)), keys: keys, read: read.Values, values: slices.Clone(read.Values)}
+func newView(srv *Server, keys []string, read session.ValuesRead) *view {
+	v := &view{srv: srv, now: read.Now, position: make(map[string]int, len(keys)), keys: keys, read: read.Values, values: slices.Clone(read.Values)}
 	for i, key := range keys {
 		if first, repeated := v.position[key]; repeated {
 			i = first
@@ -58,9 +58,17 @@ func (v *view) execute(st *step) {
 	}
 }
 
-// change executes an operation on the view. An operation that changes nothing is not collected. Neither is one that only
-// moves the expiry within the slack.
-func (v *view) change(op session.ValueOp) session.ValueResult {
+// change executes a client's operation on the view.
+func (v *view) change(op session.ValueOp) session.ValueResult { return v.apply(v.withSlack(op)) }
+
+// withSlack returns a client's operation as the node proposes it.
+func (v *view) withSlack(op session.ValueOp) session.ValueOp {
+	op.Expiry = v.srv.withSlack(op, v.value(op.Key), v.now)
+	return op
+}
+
+// apply executes an operation that has its slack, and collects it unless it changes nothing.
+func (v *view) apply(op session.ValueOp) session.ValueResult {
 	i := v.position[op.Key]
 	old, next := v.values[i], v.values[i]
 	if len(op.Fields) > 0 {
@@ -68,7 +76,7 @@ func (v *view) change(op session.ValueOp) session.ValueResult {
 		op.Fields = session.OrderedFields(op.Fields)
 	}
 	result, changed := next.Change(&op, v.now)
-	if !changed || v.same(&old, &next) {
+	if !changed || same(&old, &next) {
 		return result
 	}
 	v.values[i] = next
@@ -77,8 +85,8 @@ func (v *view) change(op session.ValueOp) session.ValueResult {
 }
 
 // same reports whether clients would notice no difference between two states of a value.
-func (v *view) same(old, next *session.Value) bool {
-	return old.Kind == next.Kind && v.slack.settled(old.ExpiresAt, next.ExpiresAt, v.now) && bytes.Equal(old.Data, next.Data) &&
+func same(old, next *session.Value) bool {
+	return old.Kind == next.Kind && old.ExpiresAt == next.ExpiresAt && bytes.Equal(old.Data, next.Data) &&
 		slices.EqualFunc(old.Fields, next.Fields, func(a, b session.ValueField) bool { return a.Name == b.Name && bytes.Equal(a.Data, b.Data) })
 }
 

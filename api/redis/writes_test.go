@@ -31,16 +31,8 @@ func TestWrite_SkippedIfNothingChanges(t *testing.T) {
 			{0, []string{"SETNX", "k", "w"}, "(integer) 0", 0},
 			{0, []string{"DEL", "none", "nothing"}, "(integer) 0", 0},
 			{0, []string{"EXPIRE", "none", "3600"}, "(integer) 0", 0},
-			{59 * time.Second, []string{"EXPIRE", "k", "3600"}, "(integer) 1", 0},
 			{0, []string{"SET", "k", "v", "EX", "3600"}, "OK", 0},
-			{0, []string{"GETEX", "k", "EX", "3600"}, `"v"`, 0},
-			{0, []string{"TTL", "k"}, "(integer) 3541", 0},
-			{2 * time.Second, []string{"EXPIRE", "k", "3600"}, "(integer) 1", 1},
-			{0, []string{"TTL", "k"}, "(integer) 3600", 0},
-			{0, []string{"EXPIRE", "k", "7200"}, "(integer) 1", 1},
-			{0, []string{"EXPIRE", "k", "3600"}, "(integer) 1", 1}, // a shorter life takes effect
-			{0, []string{"TTL", "k"}, "(integer) 3600", 0},
-			{0, []string{"EXPIRE", "k", "30"}, "(integer) 1", 1}, // short lives are exact
+			{0, []string{"EXPIRE", "k", "30"}, "(integer) 1", 1},
 			{10 * time.Second, []string{"TTL", "k"}, "(integer) 20", 0},
 			{0, []string{"EXPIRE", "k", "30"}, "(integer) 1", 1},
 			{0, []string{"PERSIST", "k"}, "(integer) 1", 1},
@@ -302,18 +294,81 @@ func TestFinalDelete_ChoosesKeys(t *testing.T) {
 	}
 }
 
-// To change a value but not its expiry, many applications write it back with the TTL that they have read.
+func TestExpiry_OnlyRenewedSessionsGetSlack(t *testing.T) {
+	// Each key has the value v, and was set to live for 3600 s, 10 s before the first command.
+	for _, row := range []struct {
+		commands       string
+		session, other int // the TTL afterward
+		sessionWrites  int
+	}{
+		{"GET KEY", 3590, 3590, 0},
+		{"EXPIRE KEY 3600", 3660, 3600, 1},
+		{"SET KEY v EX 3600", 3660, 3600, 1},
+		{"GETEX KEY EX 3600", 3660, 3600, 1},
+		{"EXPIREAT KEY IN_AN_HOUR", 3660, 3600, 1},
+		{"MULTI; EXPIRE KEY 3600; EXEC", 3660, 3600, 1},
+		{"EXPIRE KEY 3600; EXPIRE KEY 3630; SET KEY v EX 3600; GETEX KEY EX 3600", 3660, 3600, 1},
+		{"EXPIRE KEY 3530", 3590, 3530, 0},
+		{"EXPIRE KEY 3529", 3529, 3529, 1},
+		{"EXPIRE KEY 3580 LT", 3580, 3580, 1},
+		{"EXPIRE KEY 3600 GT", 3600, 3600, 1},
+		{"EXPIRE KEY 30; EXPIRE KEY 599", 599, 599, 2},
+		{"SET KEY changed EX 3600", 3600, 3600, 1},
+		{"PERSIST KEY; EXPIRE KEY 3600", 3600, 3600, 2},
+		{"EXPIRE KEY 0", -2, -2, 1},
+	} {
+		inFakeTime(t, func(c *redis.Config) { c.ExpireSlack = time.Minute }, func(t *testing.T, s *served, p *pipes) {
+			c := p.dial(t)
+			for key, ttl := range map[string]int{expressKey: row.session, "PHPREDIS_SESSION:1": row.session, "code": row.other} {
+				c.want("OK", "SET", key, "v", "EX", "3600")
+				time.Sleep(10 * time.Second)
+				before := s.store.Writes()
+				words := strings.NewReplacer("KEY", key, "IN_AN_HOUR", fmt.Sprint(time.Now().Unix()+3600))
+				for command := range strings.SplitSeq(words.Replace(row.commands), ";") {
+					c.do(strings.Fields(command)...)
+				}
+				got, wrote := c.do("TTL", key), s.store.Writes()-before
+				if got != fmt.Sprint("(integer) ", ttl) || key != "code" && wrote != row.sessionWrites {
+					t.Errorf("%s, for %s: the TTL is %s after %d writes", row.commands, key, got, wrote)
+				}
+				time.Sleep(time.Duration(ttl) * time.Second)
+				c.want("(nil)", "GET", key)
+			}
+		})
+	}
+}
+
+// Many clients send the commands of all users over one connection, so renewals are proposed along with other writes.
+func TestExpiry_SlackSurvivesPipelines(t *testing.T) {
+	inFakeTime(t, func(c *redis.Config) { c.ExpireSlack = time.Minute }, func(t *testing.T, _ *served, p *pipes) {
+		c := p.dial(t)
+		c.want("OK", "SET", expressKey, "v", "EX", "3600")
+		for _, ttl := range []string{"3660", "3650"} {
+			time.Sleep(10 * time.Second)
+			c.Send("INCR", "visits")
+			c.Send("EXPIRE", expressKey, "3600")
+			must.Do(t, c.Flush())
+			c.next()
+			c.next()
+			c.want("(integer) "+ttl, "TTL", expressKey)
+		}
+	})
+}
+
+// To save a value but keep its expiry, many applications write it back with the TTL that they have read.
 func TestExpiry_CopiedTTLRunsOut(t *testing.T) {
 	for read, option := range map[string]string{"TTL": "EX", "PTTL": "PX"} {
 		inFakeTime(t, func(c *redis.Config) { c.ExpireSlack = time.Minute }, func(t *testing.T, _ *served, p *pipes) {
 			c := p.dial(t)
-			c.want("OK", "SET", "k", "v", "EX", "900")
-			for i := range 89 {
+			c.want("OK", "SET", expressKey, "v", "EX", "900")
+			for range 89 {
 				time.Sleep(10 * time.Second)
-				c.want("OK", "SET", "k", fmt.Sprint(i), option, strings.TrimPrefix(c.do(read, "k"), "(integer) "))
+				ttl := strings.TrimPrefix(c.do(read, expressKey), "(integer) ")
+				time.Sleep(time.Millisecond)
+				c.want("OK", "SET", expressKey, "v", option, ttl)
 			}
-			time.Sleep(10*time.Second + time.Minute)
-			c.want("(integer) -2", read, "k")
+			time.Sleep(11 * time.Second)
+			c.want("(integer) -2", read, expressKey)
 		})
 	}
 }

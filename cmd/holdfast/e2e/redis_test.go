@@ -3,6 +3,7 @@ package e2e
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/alicebob/miniredis/v2"
 
@@ -36,4 +37,16 @@ func TestRedisPort_MistakesAreNamed(t *testing.T) {
 	c.says(exitDone, migrate, "1 sets", "warning: NOT copied: 1 key that the cluster has finally deleted")
 	c.says(exitFailed, migrate+" --strict", "--strict is set")
 	c.says(exitDone, migrate+" --match session:*", "found no keys to copy")
+
+	// The second copy only moves the expiries. It must add no slack, or the third would keep the outdated values.
+	for _, step := range []struct {
+		value string
+		ttl   time.Duration
+	}{{"ada", 30 * time.Minute}, {"ada", time.Hour}, {"logged out", time.Hour + 50*time.Second}} {
+		must.Do(t, old.Set("sess:2", step.value))
+		old.HSet("sess:3", "user", step.value)
+		old.SetTTL("sess:2", step.ttl)
+		old.SetTTL("sess:3", step.ttl)
+		c.says(exitDone, migrate, "1 strings, 1 hashes")
+	}
 }
