@@ -23,14 +23,12 @@ func (p *program) migrateRedisVerb() *cobra.Command {
 		use: "redis", short: "copy strings, hashes, and sets from a running Redis to the Redis port of a node, or back",
 		long: "Copies one database, with expiration times, and never changes the source. It skips keys of other types, with\n" +
 			"a warning. A set that the cluster already has gets the missing members.\n\n" +
-			"You can repeat it as often as you like: it writes only keys that the cluster lacks, and values that differ and expire\n" +
-			"later than the cluster's. Redis doesn't record when a key changed, but frameworks renew a session's expiration\n" +
-			"whenever they save it.\n\n" +
-			"To move without logging anyone out, run it while the applications still use Redis, change their REDIS_URL, and immediately run it\n" +
-			"again to copy the newest sessions. A session that was deleted in the cluster in between comes back,\n" +
-			"unless it matches the nodes' --redis-final-delete.\n\n" +
-			"Some frameworks, such as scs, give sessions a fixed expiration, so a change doesn't show. For those, add --overwrite to the\n" +
-			"last run before you switch the applications.\n\n" +
+			"To move, stop the applications, run it once into an empty namespace, and start them with the new REDIS_URL.\n" +
+			"It never deletes a key, so a session that is logged out in Redis after the copy stays logged in here.\n\n" +
+			"A repeated run writes only keys that the cluster lacks, and values that expire later than the cluster's. Redis\n" +
+			"doesn't record when a key changed, but most frameworks renew a session's expiration whenever they save it. For\n" +
+			"those that don't, such as scs, add --overwrite. A session that was deleted in the cluster comes back, unless\n" +
+			"the delete was final. See docs/redis.md#move-without-stopping.\n\n" +
 			"To leave Holdfast, stop the applications, swap the two addresses, and add --to-redis. That copy runs only once: it rejects\n" +
 			"a Redis that has matching keys, because an old session there could undo a logout. It never deletes a key.",
 		flags: r.Flags, check: r.Check, interruptible: true,

@@ -94,21 +94,22 @@ func TestManual_MovesFromRedisAndBack(t *testing.T) {
 	eve.want(t, http.MethodPost, "/login?user=eve", "eve", 0)
 
 	steps := commandsUnder(t, "redis.md", "Move an application")
-	if len(steps) != 4 {
-		t.Fatalf("want commands that create a key, copy, switch, and copy again, got %q", steps)
+	if len(steps) != 3 {
+		t.Fatalf("want commands that create a key, copy, and switch, got %q", steps)
 	}
 	r.examples = append(r.examples, "hfr_…", regexp.MustCompile(`hfr_\S+`).FindString(r.run(steps[0])))
-	r.run(steps[1])
 	bob.want(t, http.MethodPost, "/login?user=bob", "bob", 0)
-	r.run(steps[2])
 	stop(t, app)
+	r.run(steps[1])
+	r.run(steps[2])
 	app = start()
 	ada.want(t, http.MethodPost, "/cart", "ada", 1)
-	r.run(steps[3])
 	bob.want(t, http.MethodGet, "/", "bob", 0)
 	joe.want(t, http.MethodPost, "/login?user=joe", "joe", 0)
 	stolen := eve.copy(t)
 	eve.want(t, http.MethodPost, "/logout", "", 0)
+	r.run(steps[1]) // the second copy of a move without stopping
+	stolen.want(t, http.MethodGet, "/", "", 0)
 
 	stop(t, app)
 	room := commandsUnder(t, "migration.md", "Make room in Redis")
