@@ -165,7 +165,7 @@ func (c *Cluster) SaveSnapshot(ctx context.Context, w io.Writer) error {
 // Restored is the result of restoring an archive. The first three fields are numbers of sessions and items.
 type Restored struct {
 	Restored    int    `json:"restored"`
-	SkippedDead int    `json:"skipped_dead"` // not restored, because they ended after the archive was made
+	SkippedDead int    `json:"skipped_dead"` // not restored, because they have ended since, or need "revert"
 	Unchanged   int    `json:"unchanged"`
 	Cluster     string `json:"cluster"` // the new cluster id; nodes ignore indexes with the old one
 	TookMS      int64  `json:"took_ms"`
@@ -173,8 +173,9 @@ type Restored struct {
 
 // RestoreSnapshot restores an archive through one node. Only ctx limits the time.
 //
-// If the cluster has ever had a session, the argument "sessions" must be "". Each session of the archive that is still
-// live then gets the data that it has in the archive. Sessions that have ended are not restored.
+// If the cluster has ever had a session, the argument "sessions" must be "" or "revert". Each session of the archive
+// that is still live then gets the data that it has in the archive. Sessions that have ended are not restored. Only
+// "revert" also reverts Redis values and items without an owner, which can undo logouts.
 //
 // If the cluster has never had a session, the argument "sessions" must be "all" or "none". With "all", every session
 // that has not expired is restored, even if its user has logged out since the archive was made. With "none", all users

@@ -29,6 +29,7 @@ type Archives interface {
 type RestoreResponse struct {
 	session.RestoreCounts
 	Sessions *session.RestoreCounts `json:"sessions,omitempty"`
+	Unowned  uint64                 `json:"skipped_unowned,omitempty"`
 	Index    uint64                 `json:"index"`
 	Cluster  string                 `json:"cluster"` // 16 hex digits
 	TookMS   int64                  `json:"took_ms"`
@@ -117,8 +118,8 @@ func (s *Server) RestoreSnapshot(c *request.Call) error {
 	switch {
 	case err != nil:
 		return err
-	case there && sessions != "all" && sessions != "none":
-		return session.ErrInvalidRequest.With("the parameter sessions must be all or none")
+	case there && sessions != "all" && sessions != "none" && sessions != "revert":
+		return session.ErrInvalidRequest.With("the parameter sessions must be all, none, or revert")
 	case c.Request.Header[request.HeaderContentCode] != nil:
 		return session.ErrUnsupportedMediaType.With("the backup must not have a Content-Encoding")
 	}
@@ -138,7 +139,7 @@ func (s *Server) RestoreSnapshot(c *request.Call) error {
 	}
 	c.Index = done.Index
 	response := RestoreResponse{
-		RestoreCounts: done.RestoreCounts, Index: done.Index.Index, Repeated: done.Repeated,
+		RestoreCounts: done.RestoreCounts, Unowned: done.Unowned, Index: done.Index.Index, Repeated: done.Repeated,
 		Cluster: fmt.Sprintf("%016x", done.Index.Cluster), TookMS: time.Since(c.Started).Milliseconds(),
 	}
 	if done.Apart {

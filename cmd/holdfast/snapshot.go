@@ -141,7 +141,9 @@ func (p *program) snapshotRestoreVerb() *cobra.Command {
 	return p.command(verb{
 		use: "restore FILE", short: "restore a backup into the cluster (operator key)", args: 1,
 		long: "In a cluster that has had sessions, each live session that is also in the backup reverts to the backup's data.\n" +
-			"Revoked sessions stay revoked, newer sessions don't change, and tokens stay valid.\n\n" +
+			"Revoked sessions stay revoked, newer sessions don't change, and tokens stay valid. Redis values and items without\n" +
+			"an owner revert only with --sessions revert, because that can undo logouts. If there's nothing to revert,\n" +
+			"the exit code is 1.\n\n" +
 			"A cluster that has never had a session needs --sessions. With all, every unexpired session is restored,\n" +
 			"including those logged out after the backup. With none, no session is restored, only the logout times\n" +
 			"that block earlier logins.\n\n" +
@@ -150,7 +152,8 @@ func (p *program) snapshotRestoreVerb() *cobra.Command {
 			"again; any node continues it. With - as FILE, it reads standard input.",
 		flags: func(f *settings.Flags) {
 			r.Flags(f)
-			f.WordVar(&r.Sessions, "sessions", "", "all or none: which sessions to restore into a cluster that has never had one")
+			f.WordVar(&r.Sessions, "sessions", "", "all or none: which sessions to restore into a cluster that has never had one; "+
+				"revert: in any other cluster, also revert Redis values and items without an owner, which can undo logouts")
 			identities.declare(f)
 			f.BoolVarP(&r.Yes, "yes", "y", false, "don't ask for confirmation")
 		},
@@ -159,7 +162,7 @@ func (p *program) snapshotRestoreVerb() *cobra.Command {
 			if r.Sessions == "" {
 				return err
 			}
-			return errors.Join(err, settings.OneOf("sessions", r.Sessions, "all", "none"))
+			return errors.Join(err, settings.OneOf("sessions", r.Sessions, "all", "none", "revert"))
 		},
 		interruptible: true,
 		run: func(ctx context.Context, args []string) (err error) {

@@ -24,7 +24,10 @@ func TestRestore_ValuesIntoRunningCluster(t *testing.T) {
 	m.Change(SetOp("changed", "now", 0), session.ValueOp{Kind: session.DeleteValue, Key: "deleted"},
 		session.ValueOp{Kind: session.DeleteValue, Key: "again"}, SetOp("again", "now", 0),
 		session.ValueOp{Kind: session.DeleteValue, Key: "ended", Final: true}, SetOp("hash", "now", 0))
-	if done := m.MustRestore(archive, ""); done.Restored != 2 || done.Unchanged != 1 || done.Dead != 3 {
+	if done := m.MustRestore(archive, ""); done.Dead != 6 || done.Unowned != 6 || string(m.Value("changed").Data) != "now" {
+		t.Errorf("without revert: %+v", done)
+	}
+	if done := m.MustRestore(archive, "revert"); done.Restored != 2 || done.Unchanged != 1 || done.Dead != 3 || done.Unowned != 0 {
 		t.Errorf("%+v", done)
 	}
 	for key, want := range map[string]string{"changed": "then", "same": "then", "deleted": "", "again": "now", "ended": ""} {
@@ -37,6 +40,24 @@ func TestRestore_ValuesIntoRunningCluster(t *testing.T) {
 	}
 	if v := m.Value("hash"); v.Kind != session.HashValue || string(v.Fields[0].Data) != "then" {
 		t.Errorf("the hash is %+v", v)
+	}
+}
+
+// A node of another release may continue the restore, and skips chunks by their numbers.
+func TestRestore_OmittedValuesKeepTheChunks(t *testing.T) {
+	m := NewValueLog(t).Members[0]
+	for _, key := range []string{"a", "b", "c", "d", "e"} {
+		m.Change(SetOp(key, strings.Repeat("x", 60<<10), 0))
+	}
+	archive := m.Saved()
+	chunks := func(keep string) uint64 {
+		m.MustRestore(archive, keep)
+		raw, _, _, err := must.Get(m.Core().Read(t.Context(), session.Consistency{Strong: true}))(t).Get(format.MetaRestoreKey)
+		must.Do(t, err)
+		return must.Get(format.DecodeRestore(raw))(t).Low
+	}
+	if without, with := chunks(""), chunks("revert"); without != with || with < 5 {
+		t.Errorf("%d chunks without the values, and %d with them", without, with)
 	}
 }
 
