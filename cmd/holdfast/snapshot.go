@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"slices"
 	"time"
 
@@ -45,11 +47,11 @@ func (p *program) downloadingVerb(v verb) *cobra.Command {
 	r, overwrite := &remote.Remote{}, false
 	var publicKeys []string
 	var to encryption.Recipients
-	return p.command(verb{
+	cmd := p.command(verb{
 		use: v.use, short: v.short, args: v.args,
 		long: v.long + "\n\nThe command verifies the download as it writes FILE.….part, then syncs it, reads it back, and renames it, so FILE is\n" +
-			"always complete. With - as FILE, the backup goes to standard output, and the summary to standard error. If the\n" +
-			"exit code isn't 0, the backup is incomplete, so use set -o pipefail in a pipeline.",
+			"always complete. With - as FILE, the backup goes to standard output, and the summary to standard error if\n" +
+			"that's a terminal, or with -o json. If the exit code isn't 0, the backup is incomplete, so use set -o pipefail in a pipeline.",
 		flags: func(f *settings.Flags) {
 			r.Flags(f)
 			f.BoolVar(&overwrite, "overwrite", false, "replace FILE if it exists")
@@ -74,7 +76,11 @@ func (p *program) downloadingVerb(v verb) *cobra.Command {
 				}
 			}
 			if file := args[len(args)-1]; file == "-" {
-				said = p.stderr
+				// Behind ssh or docker exec, nothing shows whether the two streams end in one file.
+				said = io.Discard
+				if r.Output == output.JSON || output.IsTerminal(p.stderr) {
+					said = p.stderr
+				}
 				info, err = archive.Stream(ctx, p.console(), r, from, to)
 			} else {
 				info, err = archive.Save(ctx, p.stderr, r, from, file, overwrite, to)
@@ -90,6 +96,31 @@ func (p *program) downloadingVerb(v verb) *cobra.Command {
 			return nil
 		},
 	})
+	cmd.RunE = p.keepingBackupClean(cmd.RunE)
+	return cmd
+}
+
+// keepingBackupClean silences a command whose messages would end up in its backup, as after "- >FILE 2>&1". That includes the
+// warnings about its settings. An error is still printed, because that backup is useless anyway.
+func (p *program) keepingBackupClean(run func(*cobra.Command, []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		stderr := p.stderr
+		if slices.Contains(args, "-") && os.SameFile(fileInfo(p.stdout), fileInfo(stderr)) {
+			p.stderr = io.Discard
+			defer func() { p.stderr = stderr }()
+		}
+		return run(cmd, args)
+	}
+}
+
+// fileInfo describes the file or pipe that w writes to. It returns nil if there is none.
+func fileInfo(w io.Writer) os.FileInfo {
+	file, ok := output.FileOf(w)
+	if !ok {
+		return nil
+	}
+	info, _ := file.Stat()
+	return info
 }
 
 func (p *program) snapshotListVerb() *cobra.Command {
