@@ -52,7 +52,7 @@ func (s *Server) readByID(c *request.Call, allUsers bool) (view session.View, ow
 		return view, false, unknown
 	}
 	view, err = s.sessions.ByID(c.Ctx, id, at)
-	if err == nil && !access.Reaches(&view.Session) || !allUsers && errors.Is(err, session.ErrNotFound) {
+	if err == nil && !access.Sees(&view.Session) || !allUsers && errors.Is(err, session.ErrNotFound) {
 		err = session.AsOf(request.NoSuchSession(), view.Index)
 	}
 	return view, false, err

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"net/http"
 	"strconv"
 	"strings"
@@ -16,7 +17,7 @@ func (s *Server) ownEvents(c *request.Call) error {
 	if err != nil {
 		return err
 	}
-	req := session.ListEvents{UserID: access.UserID, TenantID: access.TenantID, Consistency: session.Consistency{AtLeast: view.Index}}
+	req := session.ListEvents{UserID: access.UserID, TenantID: s.eventTenant(access), Consistency: session.Consistency{AtLeast: view.Index}}
 	if req.UserID == "" {
 		req.Session = view.Session.ID
 	}
@@ -24,6 +25,15 @@ func (s *Server) ownEvents(c *request.Call) error {
 		return err
 	}
 	return s.respondWithEvents(c, req)
+}
+
+// eventTenant returns the only tenant whose events the caller may read, or "" if there is no such limit. Events don't say
+// whether their session was confined. So if any session may be, users get only the events of their own tenant.
+func (s *Server) eventTenant(a session.Access) string {
+	if a.AllUsers || s.cfg.Keys == nil || !s.cfg.Keys.AnyLimited() {
+		return a.TenantID
+	}
+	return cmp.Or(a.Home, session.NoTenant)
 }
 
 // allEvents serves GET /api/events/ for callers with a service key: a page of past events or, if the header Accept

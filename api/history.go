@@ -24,7 +24,7 @@ func (s *Server) history(c *request.Call) error {
 	if access.AllUsers && req.UserID == "" {
 		return session.ErrInvalidRequest.With("the parameter user_id is missing")
 	}
-	req.TenantID, req.Consistency = access.TenantID, at
+	req.TenantID, req.Consistency = s.eventTenant(access), at
 	page, err := s.services.Events.History(c.Ctx, req)
 	if err != nil {
 		return err

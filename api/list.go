@@ -90,7 +90,11 @@ func (s *Server) search(c *request.Call) error {
 
 // readPage reads a page of a list. It omits how far a search got if that could be a login time outside the caller's tenant.
 func (s *Server) readPage(c *request.Call, req session.List, access session.Access) (session.Page, error) {
+	req.Caller = &access
 	page, err := s.sessions.List(c.Ctx, req)
+	if s.eventTenant(access) != "" { // the user ID's total includes other tenants
+		page.Total = 0
+	}
 	if access.TenantID == session.NoTenant || access.TenantID != "" && req.UserID != "" { // a user's index spans all tenants
 		page.SearchedTo = 0
 	}

@@ -155,6 +155,37 @@ func TestTenantKey_CannotReachOtherTenants(t *testing.T) {
 	}
 }
 
+// Another tenant's key has created a session for u1, who may be somebody else there.
+func TestToken_CannotReachConfinedNamesake(t *testing.T) {
+	n := newTenantNode(t, nil)
+	created := n.Do("POST", "/api/sessions/create/", `{"user_id":"u1"}`, Bearer(n.key)).Want(201)
+	confined := "/api/sessions/by-id/" + created.Text("session.id") + "/"
+	for _, caller := range [][]string{{Token(n.foreign.token)}, {Bearer(n.Service), Beside(n.foreign.token)}} {
+		n.Do("GET", confined, "", caller...).Want(404)
+		n.Do("PATCH", confined, `{"label":"mine"}`, caller...).Want(404)
+		n.Do("DELETE", confined, "", caller...).Want(404)
+		n.Do("GET", "/api/sessions/by-id/"+n.own.id+"/", "", caller...).Want(200) // it's in acme too, but isn't confined
+		list := n.Do("GET", "/api/sessions/", "", caller...).Want(200)
+		if len(list.Get("sessions").([]any)) != 2 || strings.Contains(list.Body, "total") {
+			t.Errorf("the list must have the two other sessions, and no total: %s", list.Body)
+		}
+		for _, path := range []string{"/api/sessions/events/", "/api/history/"} {
+			if events := n.Do("GET", path, "", caller...).Want(200).Has("globex"); strings.Contains(events.Body, "acme") {
+				t.Errorf("%s has events of another tenant: %s", path, events.Body)
+			}
+		}
+	}
+	n.Do("DELETE", confined, "", Token(n.own.token)).Want(204)
+}
+
+func TestToken_ReadsEventsOfAllTenantsWithoutLimitedKeys(t *testing.T) {
+	n := NewNode(t, nil)
+	token, _ := n.Login(`{"user_id":"u1"}`)
+	n.Sessions.Say(session.Event{ID: session.EventID{Index: 1}, Type: session.EventCreated, Time: n.Sessions.Clock, UserID: "u1", TenantID: "acme", Version: 1})
+	n.Do("GET", "/api/sessions/events/", "", Token(token)).Want(200).Has("acme")
+	n.Do("GET", "/api/sessions/", "", Token(token)).Want(200).Has(`"total":1`)
+}
+
 // transcript sends each request of tenantCases twice, as a client that has lost the first response. Each names an item and a session
 // of its own, which is "live", "ended", or "foreign". It returns the responses, without the values that are new each time.
 func (n *tenantNode) transcript(key, tenant, state string) map[string][]string {

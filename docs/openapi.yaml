@@ -31,6 +31,9 @@ info:
 
     A service key with `no_tenant` has the same limits, but reaches the sessions that have no tenant. Its lists must name a user.
 
+    A token or a login JWT never reaches the `confined` sessions of another tenant. If the cluster has or had such keys, a token's events
+    and history cover only its own tenant.
+
     A support key can list, find, and revoke the sessions of all users, list events, and create console links. In its responses, `data`
     is empty and `data_hidden` is true. Any other call that needs a credential gets 403, and so does `Holdfast-Session` with this key.
 
@@ -84,7 +87,7 @@ info:
     or rotated its token, or if its login JWT has another tenant, `sid`, `acr`, or `amr`, or an earlier `auth_time`.
 
     Only completed writes are remembered. Some writes take several steps: erasing a user, changing a webhook, and changing a user's sessions
-    with a tenant key, a `confined` session, or `Holdfast-Authority`. If one of these fails or isn't done, a retry runs it again, which
+    with a tenant key or `Holdfast-Authority`, or with a token or JWT whose user ID has a `confined` session. If one of these fails or isn't done, a retry runs it again, which
     continues it. So after a 503 for a new webhook, list the webhooks before you retry.
 
     Routes that don't list the header ignore it. Repeating them does no harm, except that a backup is made or restored again, and a
@@ -939,7 +942,7 @@ paths:
                     minimum: 1
                     description: |
                       The number of sessions on all pages, if the node knows it: without `tenant_id` or a
-                      filter. It may include sessions that have just expired.
+                      filter, and for a user, only if no key is limited to a tenant. It may include sessions that have just expired.
                   item_namespaces: {type: array, items: {type: string}, description: "For a key that names a user: up to 1,000 namespaces in which that user owns unlinked items, which may be a framework's logins. They aren't listed. A limited key sees only its own namespaces."}
                   items_hidden: {const: true, description: "Present whenever a limited key names a user, because that user may own items in other namespaces."}
                   searched_to:
@@ -1158,8 +1161,8 @@ paths:
         the sessions at the same moment. If there are more than 256, their events follow over several seconds.
 
         With a tenant key or a `confined` session, only the user's sessions in that tenant end, one at a time. Login JWTs then stay valid.
-        After 503 `outcome_unknown`, some sessions may be left, so send
-        the request again.
+        Any other token or JWT spares the `confined` sessions of other tenants, from feature level 10 on. If there are some, the user's own
+        sessions also end one at a time. After 503 `outcome_unknown`, some sessions may be left, so send the request again.
       x-codeSamples:
         - lang: Shell
           source: |

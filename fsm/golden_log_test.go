@@ -26,6 +26,7 @@ var newLogs = map[string]func(entries int) []Entry{
 	"log-moves.v1.hex":      moves,
 	"log-erase.v1.hex":      Erasures,
 	"log-confirm.v1.hex":    confirmations,
+	"log-namesakes.v1.hex":  namesakes,
 	"log-access.v1.hex":     func(n int) []Entry { return chosen(17, 30_000).access(2 * n) },
 	"log-sweep.v3.hex":      func(n int) []Entry { return chosen(18, 30_000).retention(2 * n) },
 }
@@ -219,6 +220,31 @@ func confirmations(n int) []Entry {
 		}
 		for _, body := range []*format.ConfirmBody{&success, &success, &failure, {ID: session.ID{2}, At: at}} {
 			add(format.CmdConfirm, 1, nil, body)
+		}
+	}
+	return entries
+}
+
+// namesakes returns a log in which a user tries to end another tenant's confined session, and rejects their own login JWTs. The
+// first half has level 9, at which that session ends.
+func namesakes(n int) []Entry {
+	entries := []Entry{{Stamp: Midnight}}
+	add := func(what format.CommandType, version uint8, actor session.Actor, body format.CommandBody) {
+		command := format.EncodeCommand(format.Envelope{Type: what, Version: version, Actor: &actor}, body)
+		entries = append(entries, Entry{Stamp: Midnight.Add(time.Duration(len(entries)) * time.Second), Commands: [][]byte{command}})
+	}
+	for i, level := range []uint16{format.LevelOutages, format.LevelNamesakes} {
+		add(format.CmdLevel, 1, Service(), &format.LevelBody{Level: level})
+		for len(entries) < (i+1)*n/2 {
+			own, other := session.Token{ID: session.ID{1, byte(len(entries))}}, session.ID{2, byte(len(entries))}
+			login := format.CreateBody{ID: own.ID, Hash: own.Hash(), UserID: "1", Data: []byte("{}"), IdleMillis: 60_000, AbsMillis: 60_000}
+			add(format.CmdCreate, 4, Service(), &login)
+			login.ID, login.TenantID, login.WithinTenant = other, "shop", true
+			add(format.CmdCreate, 4, Service(), &login)
+			add(format.CmdRevoke, 1, Holder(own), &format.RevokeBody{Target: other})
+			if level == format.LevelNamesakes {
+				add(format.CmdRevokeUser, 4, Holder(own), &format.RevokeUserBody{KeepMillis: 60_000, OnlyLogins: true})
+			}
 		}
 	}
 	return entries

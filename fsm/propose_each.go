@@ -21,7 +21,7 @@ const eachBatch = 64
 // command to check, so reachable checks the actor again.
 func (s *Sessions) reachable(ctx context.Context, a *session.Actor, access session.Access, user string, wanted func(*session.Session) (bool, error)) (ids []session.ID, err error) {
 	err = s.eachOf(ctx, format.UserPrefix(user), 0, func(rec *format.SessionRecord, _ bool) error {
-		if !access.Reaches(&rec.Session) {
+		if !access.Sees(&rec.Session) {
 			return nil
 		}
 		selected, err := wanted(&rec.Session)
@@ -34,6 +34,18 @@ func (s *Sessions) reachable(ctx context.Context, a *session.Actor, access sessi
 		_, err = s.checkActor(ctx, a, nil)
 	}
 	return ids, err
+}
+
+// hasNamesake reports whether the caller is a user whose ID also has sessions that the caller must not touch.
+func (s *Sessions) hasNamesake(ctx context.Context, access session.Access) (found bool, err error) {
+	if access.UserID == "" {
+		return false, nil
+	}
+	err = s.eachOf(ctx, format.UserPrefix(access.UserID), 0, func(rec *format.SessionRecord, _ bool) error {
+		found = found || !access.Sees(&rec.Session)
+		return nil
+	})
+	return found, err
 }
 
 // changeEach commits a command for each session, and adds the successes to the outcome. A session that

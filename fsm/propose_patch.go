@@ -11,7 +11,7 @@ import (
 )
 
 // PatchUser applies one merge patch to all live sessions of a user, or to none of them. If the actor
-// is limited to a tenant or to the user's rights, it patches one session after the other.
+// may not touch all of them, or has only the user's rights, it patches one session after the other.
 func (s *Sessions) PatchUser(ctx context.Context, c session.PatchUser) (session.Outcome, error) {
 	patch, err := session.ReceivedObject(c.Patch)
 	if err = cmp.Or(err, session.ValidUserID(c.UserID)); err != nil {
@@ -21,11 +21,17 @@ func (s *Sessions) PatchUser(ctx context.Context, c session.PatchUser) (session.
 	if err != nil {
 		return session.Outcome{}, err
 	}
-	if access.TenantID != "" || !access.WritesAnyField() {
+	oneByOne := access.TenantID != "" || !access.WritesAnyField()
+	if !oneByOne {
+		if oneByOne, err = s.hasNamesake(ctx, access); err != nil {
+			return session.Outcome{}, err
+		}
+	}
+	if oneByOne {
 		return s.once(ctx, c.Idempotency, func() (session.Outcome, error) { return s.patchEach(ctx, &c.Actor, access, c.UserID, patch) })
 	}
 	body := format.PatchUserBody{UserID: c.UserID, Patch: patch}
-	p, err := s.proposeAs(ctx, format.CmdPatchUser, c.Actor, c.Idempotency, &body)
+	p, err := s.propose(ctx, format.Envelope{Type: format.CmdPatchUser, Actor: &c.Actor, Idem: c.Idempotency}, &body)
 	for p.Code == format.CodeReserve {
 		// The user has too many sessions for one entry, so first reserve room for the
 		// patch in all of them. If another write needs the room before the patch is

@@ -33,6 +33,7 @@ type Access struct {
 	AllUsers bool     // the caller sent an API key and no session token
 	UserID   string   // the caller's user; empty with AllUsers, and for an anonymous session
 	TenantID string   // the only tenant that the caller can reach, or NoTenant; empty if there is no such limit
+	Home     string   // the tenant of the caller's session or login JWT
 
 	service, forUser bool
 }
@@ -47,20 +48,27 @@ func (a *Actor) Access(own *Session) Access {
 	access := Access{Own: own, TenantID: a.TenantID, service: a.Service, forUser: a.ForUser}
 	switch {
 	case own != nil:
-		access.UserID = own.UserID
+		access.UserID, access.Home = own.UserID, own.TenantID
 		if own.Confined && a.TenantID == "" {
 			access.TenantID = cmp.Or(own.TenantID, NoTenant)
 		}
 	case a.Login != nil:
-		access.UserID = a.Login.UserID
+		access.UserID, access.Home = a.Login.UserID, a.Login.TenantID
 	default:
 		access.AllUsers = a.Service && a.Session == nil
 	}
 	return access
 }
 
-// Reaches reports whether the caller may see a session. Callers must treat any other session as
-// missing, so that nobody can probe for IDs.
+// Sees reports whether the caller may see a session. Callers must treat any other session as
+// missing, so that nobody can probe for IDs. A user doesn't see the confined sessions of another
+// tenant, because the user who has the same ID there may be somebody else.
+func (a Access) Sees(s *Session) bool {
+	return a.Reaches(s) && (a.AllUsers || !s.Confined || s.TenantID == a.Home)
+}
+
+// Reaches is Sees without the rule for confined sessions. That is enough for an API key by itself,
+// and log entries from before feature level 10 must keep this effect.
 func (a Access) Reaches(s *Session) bool {
 	if !InTenant(a.TenantID, s.TenantID) {
 		return false

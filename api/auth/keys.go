@@ -101,6 +101,17 @@ func (k *Keys) Modified() time.Time {
 // File returns the keys of the keys file. The caller must not change them.
 func (k *Keys) File() []Key { return k.set.Load().keys }
 
+// AnyLimited reports whether a key is limited to a tenant, or to sessions without one. Revoked keys count, because their
+// sessions and events outlast them.
+func (k *Keys) AnyLimited() bool {
+	for _, stored := range k.stored().ByHash {
+		if stored.TenantID != "" {
+			return true
+		}
+	}
+	return slices.ContainsFunc(k.File(), func(key Key) bool { return key.Tenant != "" })
+}
+
 var noStoredKeys session.StoredKeys
 
 func (k *Keys) stored() *session.StoredKeys {

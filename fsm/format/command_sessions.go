@@ -84,6 +84,9 @@ type RevokeUserBody struct {
 	// command ends, as counted by the proposing node. The reply may contain this number.
 	Counted *uint64
 	Keep    session.ID // version 3: a session of the user that doesn't end, or zero
+	// OnlyLogins is used by version 4. The command then only rejects the user's earlier login JWTs,
+	// and the proposing node ends each session with a command of its own.
+	OnlyLogins bool
 }
 
 // RotateBody is the body of the command that replaces the secret of a session. Sealed is the new
@@ -205,6 +208,7 @@ func (b *RevokeUserBody) fields(f *form) {
 	f.always().int(3, &b.KeepMillis)
 	f.uintOrAbsent(4, &b.Counted)
 	f.id(5, &b.Keep)
+	f.bool(6, &b.OnlyLogins)
 }
 
 func (b *RotateBody) fields(f *form) {

@@ -363,6 +363,9 @@ func goldenFiles() map[string][]golden {
 		"links.v1.hex":   goldenLinks(),
 		"links.v2.hex":   goldenMoves(),
 		"confirm.v1.hex": goldenConfirmations(),
+		"revokeuser.v4.hex": {
+			goldenCommand("reject logins", Envelope{Type: CmdRevokeUser, Version: 4}, &RevokeUserBody{UserID: "alice", KeepMillis: 1000, OnlyLogins: true}),
+		},
 	}
 }
 

@@ -63,7 +63,7 @@ var handlers = [...][]func(*entry, *format.Envelope) format.Reply{
 	format.CmdRefresh:       {(*entry).refresh},
 	format.CmdTouch:         {(*entry).touch, (*entry).touchFrom},
 	format.CmdRevoke:        {(*entry).revoke},
-	format.CmdRevokeUser:    {(*entry).revokeUser, (*entry).revokeUserV2, (*entry).revokeUserV2},
+	format.CmdRevokeUser:    {(*entry).revokeUser, (*entry).revokeUserV2, (*entry).revokeUserV2, (*entry).revokeUserV2},
 	format.CmdSweep:         {(*entry).sweep, (*entry).sweep, (*entry).sweepV3},
 	format.CmdRotate:        {(*entry).rotate},
 	format.CmdReuse:         {(*entry).reuse},

@@ -46,13 +46,18 @@ func (e *entry) revokeUserV2(env *format.Envelope) format.Reply {
 	if err != nil {
 		return rejectError(err)
 	}
-	if target.user != "" {
-		if a, _ := e.account(target.user); !e.direct(a.Live + a.Ended) {
-			e.rejectLogins(target.user, e.now, time.Duration(body.KeepMillis)*time.Millisecond)
-			return countReply(e.endAll(target.user, target.keep, body.Counted))
-		}
+	if target.user == "" {
+		return e.revokeAtOnce(target, &body)
 	}
-	return e.revokeAtOnce(target, &body)
+	a, _ := e.account(target.user)
+	if !body.OnlyLogins && e.direct(a.Live+a.Ended) {
+		return e.revokeAtOnce(target, &body)
+	}
+	e.rejectLogins(target.user, e.now, time.Duration(body.KeepMillis)*time.Millisecond)
+	if body.OnlyLogins {
+		return format.Reply{}
+	}
+	return countReply(e.endAll(target.user, target.keep, body.Counted))
 }
 
 // logoutTarget says which sessions a "log out everywhere" ends.

@@ -228,8 +228,19 @@ func (c caller) tenantOfNew(named string) string {
 	return cmp.Or(c.keyTenant(), named)
 }
 
+// home returns the tenant of a user's own login JWT or session.
+func (c caller) home() string {
+	if c.login != nil {
+		return c.login.tenant
+	}
+	return c.own().tenant
+}
+
 func (c caller) reaches(s *session) bool {
 	user, limited := c.user()
+	if limited && s.confined && s.tenant != c.home() { // that may be somebody else with the same user ID
+		return false
+	}
 	return within(c.tenant(), s.tenant) && (!limited || s == c.own() || user != "" && user == s.user)
 }
 
