@@ -78,7 +78,7 @@ func (s *Server) routeTable() []*request.Route {
 		{Method: "POST", Path: "/cluster/key/:step/", Handle: ops.RotateKey, Writes: true, Audit: &request.AuditRule{Action: "cluster_key.rotate", Target: ":step"}},
 		{Method: "GET", Path: "/cluster/keys/", Handle: ops.ForKeys(ops.ListKeys), Staff: request.StaffOperators},
 		// The console must not create keys, because a key would outlive the console login.
-		{Method: "POST", Path: "/cluster/keys/", Handle: ops.ForKeys(ops.CreateKey), Writes: true, Audit: &request.AuditRule{Action: "key.create", Target: "name", Details: []string{"role", "sha256", "tenant", "no_tenant", "namespaces", "no_flush"}}},
+		{Method: "POST", Path: "/cluster/keys/", Handle: ops.ForKeys(ops.CreateKey), Writes: true, Audit: &request.AuditRule{Action: "key.create", Target: "name", Details: []string{"role", "sha256", "tenant", "no_tenant", "namespaces", "no_flush", "?same_app_as"}}},
 		{Method: "DELETE", Path: "/cluster/keys/:sha256/", Handle: ops.ForKeys(ops.RevokeKey), Staff: request.StaffOperators, Writes: true, Audit: &request.AuditRule{Action: "key.revoke", Named: ops.NameOfKey, Details: []string{":sha256", "?force"}}},
 		{Method: "POST", Path: "/cluster/sessions/revoke-all/", Handle: ops.RevokeAll, Staff: request.StaffOperators, Writes: true, Audit: &request.AuditRule{Action: "cluster.revoke_all", Target: "tenant_id", Details: []string{"created_after", "created_before", "empty_items", "empty_redis"}, DryRun: true}},
 		{Method: "POST", Path: "/cluster/users/erase/", Handle: ops.EraseUser, Staff: request.StaffOperators, Writes: true, Remembered: true, Audit: &request.AuditRule{Action: "user.erase", Target: "user_id", Details: []string{"tenant_id", "namespaces", "all_tenants"}, DryRun: true}},

@@ -2634,15 +2634,18 @@ paths:
         `support`, `hfr_` for `redis`), followed by 32 random bytes in unpadded base64url. It sends only the key's SHA-256, so it can safely
         retry. A cluster can have 4,096 valid keys, each with its own name.
 
-        The response is 409 `change_refused` if the key was revoked, because a revoked key never becomes valid again. It's 503
+        The response is 409 `change_refused` if the key was revoked, because a revoked key never becomes valid again. The same goes for a service
+        key that would reach another service key's sessions, unless both have the same `tenant`, or `same_app_as` names the other key. It's 503
         `upgrade_pending` below feature level 5, or with `no_tenant`, below level 7.
+      parameters:
+        - {name: same_app_as, in: query, description: "Comma-separated names of service keys whose app the new key belongs to. It may share whatever logins they share.", schema: {type: string}}
       x-codeSamples:
         - lang: Shell
           source: |
-            NEW_KEY=hfk_$(head -c 32 /dev/urandom | base64 | tr '+/' '-_' | tr -d =)
+            NEW_KEY=hfp_$(head -c 32 /dev/urandom | base64 | tr '+/' '-_' | tr -d =)
             SHA256=$(printf %s "$NEW_KEY" | sha256sum | cut -c 1-64)
             curl $HOLDFAST/cluster/keys/ -H "Authorization: Bearer $OPERATOR_KEY" \
-              --json "{\"name\":\"shop\",\"role\":\"service\",\"sha256\":\"$SHA256\"}"
+              --json "{\"name\":\"alice\",\"role\":\"support\",\"sha256\":\"$SHA256\"}"
       security: [{bearer: []}, {clusterKey: []}]
       requestBody:
         required: true

@@ -62,11 +62,6 @@ func ListKey(k auth.Key) ListedKey {
 	}
 }
 
-// IsPlain reports whether the key is a service key that reaches all sessions.
-func (k *ListedKey) IsPlain() bool {
-	return k.Role == auth.RoleService && k.Tenant == "" && !k.NoTenant
-}
-
 // hash returns the SHA-256 that a member has reported.
 func (k *ListedKey) hash() session.KeyHash {
 	hash, _ := auth.ParseHash(k.SHA256)
@@ -167,6 +162,9 @@ func (s *Server) CreateKey(c *request.Call) error {
 	if err != nil {
 		return session.ErrInvalidRequest.With("%v", err)
 	}
+	if err := s.checkSameApp(c, k); err != nil {
+		return err
+	}
 	outcome, err := s.StoredKeys.CreateKey(c.Ctx, session.CreateKey{Hash: k.Hash(), Key: session.StoredKey{
 		Name: k.Name, Role: string(k.Role), TenantID: k.Tenant, Namespaces: k.Namespaces, NoFlush: k.NoFlush,
 	}})
@@ -184,6 +182,18 @@ func (s *Server) CreateKey(c *request.Call) error {
 		return c.RespondJSON(http.StatusOK, created)
 	}
 	return c.RespondJSON(http.StatusCreated, created)
+}
+
+// checkSameApp compares a new key with the keys of the cluster and of all members' files.
+func (s *Server) checkSameApp(c *request.Call, k auth.Key) error {
+	names, _, err := c.Query("same_app_as")
+	if err != nil || k.Role != auth.RoleService {
+		return err
+	}
+	created := ListKey(k)
+	created.Source = sourceCluster
+	sameApp := strings.FieldsFunc(names, func(r rune) bool { return r == ',' })
+	return CheckSameApp(created, sameApp, mergeKeys(s.StoredKeys.StoredKeys(), s.keyFiles(c)))
 }
 
 // maxOperatorsNamed limits how many other operator keys a revocation names. One that is valid suffices.

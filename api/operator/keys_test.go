@@ -108,8 +108,9 @@ func TestKeys_CreateListRevoke(t *testing.T) {
 	n.Do("GET", "/api/events/", "", Bearer(text)).WantCode(401, "key_invalid")
 	n.Do("POST", "/cluster/keys/", body, Bearer(n.Service)).WantCode(403, "forbidden")
 	n.Do("POST", "/cluster/keys/", body).WantCode(401, "key_invalid")
+	n.Do("POST", "/cluster/keys/", body, operator).WantCode(409, "change_refused").Has("--same-app-as web")
 	for _, want := range []int{201, 200} {
-		if a := n.Do("POST", "/cluster/keys/", body, operator).Want(want); a.Text("sha256") != hashOf(text) || a.Text("created") != "2027-01-15T08:00:00Z" {
+		if a := n.Do("POST", "/cluster/keys/?same_app_as=web", body, operator).Want(want); a.Text("sha256") != hashOf(text) || a.Text("created") != "2027-01-15T08:00:00Z" {
 			t.Error(a.Body)
 		}
 	}
@@ -150,7 +151,7 @@ func TestKeys_CreateListRevoke(t *testing.T) {
 	for _, e := range n.Sessions.Audits {
 		trail = append(trail, e.Action+" "+e.Target+" "+e.Key)
 	}
-	Same(t, []string{"key.create shop web", "key.create shop ops", "key.create shop ops", "key.revoke shop ops", "key.revoke web ops"}, trail[len(trail)-5:])
+	Same(t, []string{"key.create shop web", "key.create shop ops", "key.create shop ops", "key.create shop ops", "key.create shop ops", "key.revoke shop ops", "key.revoke web ops"}, trail[len(trail)-7:])
 }
 
 func TestRevokeKey_AuditNamesAnotherNodesKey(t *testing.T) {

@@ -53,7 +53,7 @@ func TestEraseUser_StaysWithinTenantAndNamespaces(t *testing.T) {
 	n := startLoneNode(t)
 	keys, tokens := map[string]string{}, map[string]string{}
 	for _, tenant := range []string{"shop", "office"} {
-		created := n.says(exitDone, strings.Fields("keys create --role service --name "+tenant+" --tenant "+tenant+" --namespaces shared,"+tenant))
+		created := n.says(exitDone, strings.Fields("keys create --role service --same-app-as dev-service --name "+tenant+" --tenant "+tenant+" --namespaces shared,"+tenant))
 		keys[tenant] = regexp.MustCompile(`hfk_[\w-]{43}`).FindString(created)
 		tokens[tenant] = n.logIn(keys[tenant], `{"user_id":"ada"}`)
 		for _, namespace := range []string{tenant, "shared"} {
@@ -89,7 +89,7 @@ func TestEraseUser_SkipsAnIDOfSeveralPeople(t *testing.T) {
 	n := startLoneNode(t)
 	keys := map[string]string{}
 	for _, tenant := range []string{"shop", "office", "closed"} {
-		created := n.says(exitDone, strings.Fields("keys create --role service --name "+tenant+" --tenant "+tenant+" --namespaces "+tenant))
+		created := n.says(exitDone, strings.Fields("keys create --role service --same-app-as dev-service --name "+tenant+" --tenant "+tenant+" --namespaces "+tenant))
 		keys[tenant] = regexp.MustCompile(`hfk_[\w-]{43}`).FindString(created)
 	}
 	tokens := map[string]string{}

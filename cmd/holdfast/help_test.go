@@ -65,7 +65,7 @@ func TestOtherNames_BelongToCommands(t *testing.T) {
 
 func TestTenantFlag_HasTwoNamesButOneVariable(t *testing.T) {
 	n := startLoneNode(t)
-	n.says(exitDone, strings.Fields("keys create --role service --name shop --tenant-id shop"))
+	n.says(exitDone, strings.Fields("keys create --role service --name shop --tenant-id shop --same-app-as dev-service"))
 	shop, other := n.logIn(n.Cluster.Service, `{"user_id":"ada","tenant_id":"shop"}`), n.logIn(n.Cluster.Service, `{"user_id":"bob"}`)
 	if said := n.says(exitDone, strings.Fields("keys list")) + n.says(exitDone, strings.Fields("sessions list --tenant=shop")); strings.Count(said, "shop") != 3 {
 		t.Error(said)

@@ -37,7 +37,7 @@ func (p *program) keysGroup() *cobra.Command {
 type keysFlags struct {
 	remote.Remote
 	file, role, name, tenant string
-	namespaces               []string
+	namespaces, sameApp      []string
 	noTenant, noFlush, force bool
 	addrGiven, fileGiven     bool // on the command line, because HOLDFAST_ADDR may be set for other commands
 }
@@ -118,6 +118,7 @@ func (p *program) keysCreateVerb() *cobra.Command {
 			f.WordVar(&k.role, "role", "", "service (a backend), operator (runs the cluster), support (finds and revokes sessions), or redis (an application on the Redis port)")
 			f.LimitVar(&k.tenant, "tenant", "for the service role: limit the key to this tenant's sessions, and to the items in --namespaces")
 			f.BoolVar(&k.noTenant, "no-tenant", false, "for the service role: limit the key to sessions without a tenant, and to the items in --namespaces (by default "+signInsNamespace+")")
+			f.NamesVar(&k.sameApp, "same-app-as", nil, "for the service role: comma-separated names of the keys whose logins the new key may share, as in a rotation")
 			f.NamesVar(&k.namespaces, "namespaces", nil, "comma-separated namespaces that the key can access; for --tenant, --no-tenant, and the redis role, where the first one is database 0")
 			f.BoolVar(&k.noFlush, "no-flush", false, "for the redis role: reject FLUSHDB and FLUSHALL; upgrade all nodes before you create such a key")
 			k.NodeFlags(f)
@@ -136,18 +137,14 @@ func (p *program) keysCreateVerb() *cobra.Command {
 			if !k.inFile() {
 				return p.createInCluster(ctx, k, key)
 			}
+			if err := operator.CheckSameApp(operator.ListKey(key), k.sameApp, keysInFile(k.file)); err != nil {
+				return err
+			}
 			text, err := auth.AddKey(k.file, key)
 			if err != nil {
 				return err
 			}
 			fmt.Fprintf(p.stderr, "This key is shown only once. Servers read %s at startup and on SIGHUP.\n", k.file)
-			p.warnOfSharedLogins(operator.ListKey(key), func() (listed []operator.ListedKey) {
-				keys, _ := auth.ListKeys(k.file)
-				for _, key := range keys {
-					listed = append(listed, operator.ListKey(key))
-				}
-				return listed
-			})
 			if k.noFlush {
 				fmt.Fprintln(p.stderr, "Releases that do not know --no-flush reject this file now: upgrade all nodes before they read it.")
 			}
@@ -157,26 +154,6 @@ func (p *program) keysCreateVerb() *cobra.Command {
 			return p.printKey(k, text)
 		},
 	})
-}
-
-// warnOfSharedLogins warns if a new service key means that one application accepts another one's logins. list returns no keys if it
-// fails, because the new key must be printed in any case.
-func (p *program) warnOfSharedLogins(created operator.ListedKey, list func() []operator.ListedKey) {
-	if created.Role != auth.RoleService || created.NoTenant {
-		return
-	}
-	keys := list()
-	for _, f := range checks.PlainKeys(keys) {
-		fmt.Fprintf(p.stderr, "Warning: %s.\nTo do: %s\n", f.Text, f.Remedy)
-	}
-	for _, other := range keys {
-		if other.Name != created.Name && created.IsPlain() && other.IsPlain() {
-			fmt.Fprintf(p.stderr, "The keys %s and %s can both access every session, so their applications accept each other's logins.\n"+
-				"If the applications have different users, give each a tenant key (--tenant) instead:\n"+
-				"https://github.com/holdfastdb/holdfast/blob/main/docs/tenants.md\n", other.Name, created.Name)
-			return
-		}
-	}
 }
 
 // printKey prints only the key on stdout, so that a script can read it.
@@ -294,15 +271,22 @@ func (p *program) revokeInFile(k *keysFlags) error {
 // keyInFile returns the entry of a keys file for a name, a key, or a hash. For any other text, it returns a key with that name.
 func keyInFile(path, text string) operator.ListedKey {
 	found := operator.ListedKey{Name: text}
-	keys, _ := auth.ListKeys(path) // auth.RevokeKey reports the error
-	for _, key := range keys {
-		listed := operator.ListKey(key)
+	for _, key := range keysInFile(path) {
 		if key.Name == text {
-			return listed
+			return key
 		}
-		if listed.SHA256 == hashIn(text) {
-			found = listed
+		if key.SHA256 == hashIn(text) {
+			found = key
 		}
 	}
 	return found
+}
+
+// keysInFile returns no keys if it can't read the file. Changing the file then reports the error.
+func keysInFile(path string) (listed []operator.ListedKey) {
+	keys, _ := auth.ListKeys(path)
+	for _, key := range keys {
+		listed = append(listed, operator.ListKey(key))
+	}
+	return listed
 }

@@ -83,26 +83,33 @@ const someKeys = `{"missing_nodes":["n3"],"keys":[
 {"name":"shop","role":"service","sha256":"bbb","created":"2025-01-31T12:00:00Z","source":"file","nodes":["n1","n2"]},
 {"name":"ops","role":"operator","sha256":"eee","created":"2026-12-01T08:00:00Z","source":"cluster"}]}`
 
-func TestKeysCreate_WarnsOfASecondUnrestrictedServiceKey(t *testing.T) {
-	n, file := newKeyNode(t, someKeys), filepath.Join(t.TempDir(), "keys.json")
-	for _, c := range []struct {
-		args  string
-		warns bool
-	}{
-		{"--role service --name acme --tenant acme --keys-file FILE", false},
-		{"--role operator --name ops --keys-file FILE", false},
-		{"--role service --name shop --keys-file FILE", false},
-		{"--role service --name office --keys-file FILE", true},
-		{"--role service --name office", true},
-		{"--role service --name office --tenant office", false},
+// Each key is created in a keys file and in a cluster, which both begin with the plain key dev-service.
+func TestKeysCreate_RejectsSharedLogins(t *testing.T) {
+	n, file := startLoneNode(t), filepath.Join(t.TempDir(), "keys.json")
+	said(t, "keys", "create", "--keys-file", file, "--role", "service", "--name", "dev-service")
+	for _, c := range []struct{ command, rejection string }{
+		{"create --role service --name office", "add --same-app-as dev-service. Otherwise, first revoke dev-service"},
+		{"create --role service --name office --no-tenant", "add --same-app-as dev-service."},
+		{"create --role service --name office --same-app-as servise", "add --same-app-as servise,dev-service."},
+		{"create --role service --name shop --tenant shop", "add --same-app-as dev-service."},
+		{"create --role support --name alice", ""},
+		{"create --role service --name shop --tenant shop --same-app-as dev-service", ""},
+		{"create --role service --name shop", "name"},
+		{"create --role service --name shop-2 --tenant shop", ""},
+		{"create --role service --name blog --tenant blog --same-app-as shop", "share logins with dev-service:"},
+		{"create --role service --name office --no-tenant --same-app-as dev-service", ""},
+		{"revoke dev-service", ""},
+		{"create --role service --name blog --tenant blog", ""},
+		{"create --role service --name office-2 --no-tenant", "add --same-app-as office. Otherwise, give the new key --tenant"},
+		{"create --role service --name all --same-app-as blog", "share logins with "},
+		{"create --role service --name all --same-app-as blog,office,shop", ""},
 	} {
-		args := strings.Fields("keys create " + c.args)
-		if at := slices.Index(args, "FILE"); at >= 0 {
-			args[at] = file
-		}
-		code, out, errs := n.run(t, args...)
-		if code != exitDone || strings.Count(out, "\n") != 1 || strings.Contains(errs, "shop and office can both access") != c.warns {
-			t.Errorf("%s: %d %q %s", c.args, code, out, errs)
+		for _, place := range [][]string{{"--keys-file", file}, nil} {
+			code := exitDone
+			if c.rejection != "" {
+				code = exitFailed
+			}
+			n.says(code, slices.Concat(strings.Fields("keys "+c.command), place), c.rejection)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -88,7 +89,11 @@ func (p *program) createInCluster(ctx context.Context, k *keysFlags, key auth.Ke
 	if k.noTenant { // older releases reject the field, even if it's false
 		request["no_tenant"] = true
 	}
-	err = p.changeKeys(ctx, k, http.MethodPost, keysPath, request)
+	path := keysPath
+	if len(k.sameApp) > 0 {
+		path += "?same_app_as=" + url.QueryEscape(strings.Join(k.sameApp, ","))
+	}
+	err = p.changeKeys(ctx, k, http.MethodPost, path, request)
 	if isFinal(err) && strings.Contains(err.Error(), "no_tenant") {
 		return fmt.Errorf("%w; this node's release doesn't know --no-tenant: upgrade all nodes first", err)
 	}
@@ -99,10 +104,6 @@ func (p *program) createInCluster(ctx context.Context, k *keysFlags, key auth.Ke
 		return fmt.Errorf("%w; if holdfast keys list shows a key %s that was created just now, revoke it, because nobody has seen it", err, k.name)
 	}
 	fmt.Fprintln(p.stderr, "This key is shown only once. All nodes accept it.")
-	p.warnOfSharedLogins(operator.ListKey(key), func() []operator.ListedKey {
-		list, _ := k.keysOfCluster(ctx)
-		return list.Keys
-	})
 	return p.printKey(k, text)
 }
 

@@ -7,18 +7,10 @@ import (
 	"testing"
 )
 
-func TestKeysCreate_PointsToNoTenant(t *testing.T) {
+func TestKeysList_ShowsNoTenant(t *testing.T) {
 	n, file := newKeyNode(t, ""), filepath.Join(t.TempDir(), "keys.json")
-	for _, c := range []struct{ args, names string }{
-		{"--name office", ""},
-		{"--name office-2 --no-tenant", ""},
-		{"--name shop --tenant shop", "the key office accepts"},
-		{"--name blog", "the keys office, blog accepts"},
-	} {
-		code, _, errs := n.run(t, append(strings.Fields("keys create --role service "+c.args), "--keys-file", file)...)
-		if code != exitDone || !strings.Contains(errs, c.names) || strings.Contains(errs, "create --role service --no-tenant") != (c.names != "") {
-			t.Errorf("%s: %d %s", c.args, code, errs)
-		}
+	for _, args := range []string{"--name office --no-tenant", "--name shop --tenant shop"} {
+		said(t, append(strings.Fields("keys create --role service "+args), "--keys-file", file)...)
 	}
 	for format, want := range map[string]string{"table": "(no tenant)", "json": `"no_tenant": true`} {
 		if _, out, _ := n.run(t, "keys", "list", "--keys-file", file, "-o", format); strings.Count(out, want) != 1 || strings.Contains(out, "u0000") {

@@ -14,7 +14,7 @@ import (
 
 func TestRevokeUser_FindsExactlyOnePerson(t *testing.T) {
 	n := startLoneNode(t)
-	shop := regexp.MustCompile(`hfk_[\w-]{43}`).FindString(n.says(exitDone, strings.Fields("keys create --role service --name shop --tenant shop")))
+	shop := regexp.MustCompile(`hfk_[\w-]{43}`).FindString(n.says(exitDone, strings.Fields("keys create --role service --name shop --tenant shop --same-app-as dev-service")))
 	tokens := map[string]string{}
 	for name, body := range map[string]string{
 		"ada's wiki": `{"user_id":"u1","app":"wiki","email":"ada@example.com","name":"ada"}`,

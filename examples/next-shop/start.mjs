@@ -56,6 +56,7 @@ function partnerKey(dir, tenant) {
   if (!existsSync(file)) {
     mkdirSync(dir, { recursive: true, mode: 0o700 });
     const create = ["keys", "create", `--keys-file=${join(dir, "keys.json")}`, "--role=service"];
+    create.push("--same-app-as=dev-service"); // the shop's own key serves all tenants
     const key = execFileSync(holdfast, [...create, `--name=${tenant}`, `--tenant=${tenant}`], { stdio: "pipe" });
     writeFileSync(file, key, { mode: 0o600 });
   }

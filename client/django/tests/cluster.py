@@ -62,7 +62,7 @@ class Cluster:
         """Creates a service key for a tenant."""
         limits = ["--role", "service", "--name", tenant, "--tenant", tenant, "--namespaces", namespaces]
         create = ["keys", "create", "--addr", self.addresses[0], "--key", self.operator_key, *limits]
-        return self._run(*create).strip()
+        return self._run(*create, "--same-app-as", "service").strip()
 
     def stop(self):
         """Kills all nodes, and removes their data."""

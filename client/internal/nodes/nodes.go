@@ -148,7 +148,7 @@ func (c *Cluster) TenantKey(t testing.TB, namespaces string) string {
 	t.Helper()
 	name, node := fmt.Sprint("tenant", rand.Uint32()), c.Nodes[0]
 	return strings.TrimSpace(run(t, node.command[0], "keys", "create", "--addr", node.URL, "--key", c.Operator,
-		"--role", "service", "--name", name, "--tenant", name, "--namespaces", namespaces))
+		"--role", "service", "--name", name, "--tenant", name, "--namespaces", namespaces, "--same-app-as", "service"))
 }
 
 // Leader returns the leader. It waits until there is one.

@@ -51,7 +51,7 @@ func TestKeysRevoke_NoNodeAcceptsRevokedKey(t *testing.T) {
 	}
 	fresh := "hfk_" + (rand.Text() + rand.Text())[:43]
 	testkit.Eventually(t, "the cluster stores keys", func() bool {
-		return c.nodes[0].ask("POST", "/cluster/keys/", operator, `{"name":"fresh","role":"service","sha256":"`+hashOf(fresh)+`"}`).Status < 300
+		return c.nodes[0].ask("POST", "/cluster/keys/?same_app_as=service", operator, `{"name":"fresh","role":"service","sha256":"`+hashOf(fresh)+`"}`).Status < 300
 	})
 	for _, n := range c.nodes {
 		if got := n.ask("GET", "/api/stats/", "Bearer "+fresh, ""); got.Status != http.StatusOK {

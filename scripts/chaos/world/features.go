@@ -45,7 +45,7 @@ func (w *World) ReplaceKeys(ctx context.Context) {
 		key := newKey()
 		hash := fmt.Sprintf("%x", sha256.Sum256([]byte(key)))
 		create := fmt.Sprintf(`{"name":"chaos-%d","role":"service","sha256":%q}`, n, hash)
-		if d.status(ctx, n%d.Nodes(), "POST", "/cluster/keys/", d.operator, create) != http.StatusCreated {
+		if d.status(ctx, n%d.Nodes(), "POST", "/cluster/keys/?same_app_as=service", d.operator, create) != http.StatusCreated {
 			continue
 		}
 		d.tryKey(ctx, key, http.StatusOK, "a new API key")

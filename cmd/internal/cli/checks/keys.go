@@ -24,12 +24,12 @@ func (d *Doctor) ExamineKeys(ctx context.Context) []health.Finding {
 		Keys []operator.ListedKey `json:"keys"`
 	}
 	_ = d.Ask(ctx, http.MethodGet, "/cluster/keys/", &list) // other checks report nodes that do not respond
-	return PlainKeys(list.Keys)
+	return plainKeys(list.Keys)
 }
 
-// PlainKeys warns if there are both tenant keys and service keys that reach all sessions. That's no failure, because a backend
+// plainKeys warns if there are both tenant keys and service keys that reach all sessions. That's no failure, because a backend
 // may be meant to serve all tenants.
-func PlainKeys(keys []operator.ListedKey) []health.Finding {
+func plainKeys(keys []operator.ListedKey) []health.Finding {
 	var plain []string
 	tenant := ""
 	for _, key := range keys {
@@ -42,7 +42,8 @@ func PlainKeys(keys []operator.ListedKey) []health.Finding {
 		return nil
 	}
 	return []health.Finding{health.Warning("keys",
-		"unless the app serves all tenants, replace its key with one from holdfast keys create --role service --no-tenant, which logs nobody out: "+NoTenantManual,
+		"unless the app serves all tenants, replace its key with one from holdfast keys create --role service --no-tenant --same-app-as "+plain[0]+
+			", which logs nobody out: "+NoTenantManual,
 		"an app with the %s %s accepts the logins of every tenant, so user 1 of the tenant %s is also its user 1",
 		output.Plural(len(plain), "key"), output.Listed(plain), tenant)}
 }

@@ -36,9 +36,10 @@ func TestManual_OperatorCommandsSucceed(t *testing.T) {
 		"restore holdfast.archive", "restore --yes holdfast.archive", // on a terminal, the command asks
 		"revoke-all ", "revoke-all --yes ", "erase-user ", "erase-user --yes ",
 		"curl ", "curl --fail ",
+		"--role service ", "--role service --same-app-as dev-service ", // unlike a new cluster, this one has a service key
 	)
 	s.env["JWT"] = strings.TrimSpace(s.run("holdfast dev login", succeeds))
-	s.run("holdfast keys create --role service --name shop", succeeds) // keys.md revokes it
+	s.run("holdfast keys create --role support --name shop", succeeds) // keys.md revokes it
 	identity := must.Get(age.GenerateX25519Identity())(t)              // in backups.md, age-keygen writes these files
 	must.Do(t, os.WriteFile(filepath.Join(s.dir, "backup.key"), []byte(identity.String()), 0o600))
 	must.Do(t, os.WriteFile(filepath.Join(s.dir, "backup.pub"), []byte(identity.Recipient().String()), 0o600))

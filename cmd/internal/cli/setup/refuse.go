@@ -61,7 +61,7 @@ func (n *Node) adviseExisting() string {
 		return "If the node is running, don't restart it: SIGUSR2 makes it write its key back.\n" +
 			"Otherwise, put your copy of its cluster key at " + n.ClusterKeyFile
 	case n.sample == nil && n.former.DataDir != "":
-		return fmt.Sprintf("For another API key, run this while the node is up:\n  holdfast keys create --addr %s --role service --name NAME", checks.OwnURL(n.former))
+		return fmt.Sprintf("For another key for the same app, run this while the node is up:\n  holdfast keys create --addr %s --role service --name NAME --same-app-as app", checks.OwnURL(n.former))
 	}
 	seen, _ := cluster.Examine(n.DataDir, "", nil) // without an identity, any ID works
 	id := settings.Variable("node-id") + "=" + cmp.Or(seen.NodeID, n.NodeID)

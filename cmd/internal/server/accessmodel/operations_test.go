@@ -168,7 +168,7 @@ var adminOperations = func() (all []*operation) {
 }()
 
 var otherOperations = []*operation{
-	{id: "createKey", line: "POST /cluster/keys/", body: "{new key}", alone: operators, ignoresToken: true, rule: createKey},
+	{id: "createKey", line: "POST /cluster/keys/?same_app_as=anchor", body: "{new key}", alone: operators, ignoresToken: true, rule: createKey},
 	{id: "revokeKey", line: "DELETE /cluster/keys/{victim}/?force=true", alone: admins, ignoresToken: true, rule: revokeKey},
 	{id: "revokeAllSessions", line: "POST /cluster/sessions/revoke-all/", body: `{"tenant_id":"{some tenant}"}`, alone: admins, ignoresToken: true, rule: logOutTenant},
 	{id: "createConsoleLink", line: "POST /login/links/", alone: operator | support, ignoresToken: true},

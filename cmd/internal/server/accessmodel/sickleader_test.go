@@ -49,7 +49,7 @@ func TestTransfer_SickLeaderChecksTheKey(t *testing.T) {
 		large := `{"user_id":"ada","data":{"a":"` + strings.Repeat("x", 30_000) + `"}}`
 		time.Sleep(5 * time.Second)
 		expect(200, "n1", good, transfer, `{"to":"n1"}`)
-		expect(201, "n1", good, "POST /cluster/keys/", keyJSON(newKey("stored", service, ""))) // now stale nodes distrust all keys
+		expect(201, "n1", good, "POST /cluster/keys/?same_app_as=anchor", keyJSON(newKey("stored", service, ""))) // now stale nodes distrust all keys
 		time.Sleep(time.Second)
 
 		w.net.Limit("n1", "n3", 1000)

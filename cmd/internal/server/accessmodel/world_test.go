@@ -118,7 +118,8 @@ func (w *world) signingKey() *key {
 // writeKeys writes the keys file, and makes the running nodes read it.
 func (w *world) writeKeys(keys []*key) {
 	var entries []string
-	for _, k := range filter(keys, func(k *key) bool { return k.inFile && !k.removed }) {
+	anchor := newKey("anchor", service, "") // it's never revoked, so every new service key can name it as its app
+	for _, k := range append(filter(keys, func(k *key) bool { return k.inFile && !k.removed }), anchor) {
 		entries = append(entries, `{"created":"2000-01-01T00:00:00Z",`+keyJSON(k)[1:])
 	}
 	w.write("keys.json", `{"version":1,"keys":[`+strings.Join(entries, ",")+`]}`)
