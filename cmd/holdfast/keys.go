@@ -262,10 +262,9 @@ func (p *program) revokeInFile(k *keysFlags) error {
 		return err
 	}
 	// The image sets the variable, so the operator may not know that only a file was changed.
-	fmt.Fprintf(p.stderr, "The key still works on the other nodes, and on this one until it gets SIGHUP, because this command changed only the file in %s.\n"+
-		"To revoke it on all nodes, run:\n  holdfast keys revoke --addr %s %s\n", settings.Variable("keys-file"), cmp.Or(p.ownNode, "HOST:PORT"), key.SHA256)
-	_, err := fmt.Fprintf(p.stdout, "removed %s from %s\n", key.Name, k.file)
-	return err
+	return fmt.Errorf("%s still works on the other nodes, and on this one until it gets SIGHUP, because this command changed only the file in %s. "+
+		"To change only a file, pass --keys-file. To revoke the key on all nodes, run:\n  holdfast keys revoke --addr %s %s",
+		key.Name, settings.Variable("keys-file"), cmp.Or(p.ownNode, "HOST:PORT"), key.SHA256)
 }
 
 // keyInFile returns the entry of a keys file for a name, a key, or a hash. For any other text, it returns a key with that name.

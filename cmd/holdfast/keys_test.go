@@ -167,7 +167,7 @@ func TestKeysRevoke_AcceptsKeyInsteadOfName(t *testing.T) {
 		t.Errorf("a part of the key: %d %s", code, out)
 	}
 	code, out, errs = holdfast(t, []string{"HOLDFAST_KEYS_FILE=" + file}, "keys", "revoke", leaked)
-	if code != exitDone || !strings.Contains(out, "removed shop from") || !strings.Contains(errs, "still works on the other nodes") ||
+	if code != exitFailed || out != "" || !strings.Contains(errs, "shop still works on the other nodes") ||
 		!strings.Contains(errs, "holdfast keys revoke --addr HOST:PORT "+hashIn(leaked)) {
 		t.Error(code, out, errs)
 	}
