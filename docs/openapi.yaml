@@ -168,8 +168,8 @@ paths:
 
         With a **login JWT**, `user_id` is the `sub` claim, preceded by the issuer's `--jwt-user-prefix` if it has one, and `tenant_id`
         comes from the tenant claim. The body may repeat both values, but changing them gets 403. So do `auth`, `writable_keys`, `app`,
-        `email`, `groups`, and timeouts longer than the operator's defaults. `data` and `carry` may name only fields that
-        `--jwt-writable-keys` and `--protected-keys` let users write (403 `protected_key`).
+        `email`, `groups`, and timeouts longer than the operator's defaults. `data` may name only fields that
+        `--jwt-writable-keys`, or else `--writable-keys`, lets users write (403 `protected_key`). Only the former also limits `carry`.
 
         If the request also has a session token, in a cookie or in `Holdfast-Session`, the new session replaces that one. A token
         whose session has already ended is ignored. If `Holdfast-Session` belongs to a user, `user_id` must be the same user (403).
@@ -246,8 +246,8 @@ paths:
       description: |
         The body is a JSON merge patch (RFC 7396): objects are merged, and null deletes a field.
 
-        Without a service key, a patch can't set or delete a field that is in `--protected-keys`, or that the session's `writable_keys`
-        doesn't list (403 `protected_key`). A backend that forwards a browser's patch sends `Holdfast-Authority: session`, so that the
+        Without a service key, a patch can set or delete only fields that the session's `writable_keys`, or else the nodes' `--writable-keys`,
+        lists, and none in `--protected-keys` (403 `protected_key`). A backend that forwards a browser's patch sends `Holdfast-Authority: session`, so that the
         same limits apply.
       x-codeSamples:
         - lang: Shell
@@ -832,8 +832,8 @@ paths:
         Implements OpenID Connect Back-Channel Logout 1.0. Your identity provider makes this call, and its logout token is the only
         credential.
 
-        A token with `sid` revokes the sessions of one login; with `--jwt-logout-without-sid`, also those sessions of `sub` that have no
-        `sid`. A token with only `sub` revokes all of the subject's sessions, and blocks their earlier login JWTs. Repeating a token changes
+        A token with `sid` revokes the sessions of one login, and those sessions of `sub` that have no `sid`, unless you set
+        `--jwt-logout-without-sid=no`. A token with only `sub` revokes all of the subject's sessions, and blocks their earlier login JWTs. Repeating a token changes
         nothing and gets 200. Every invalid request gets 400, as section 2.8 of the specification requires.
 
         A node that can't reach a majority responds with 503 `outcome_unknown`, so that the sender retries. It also saves the logout,
@@ -2374,7 +2374,8 @@ paths:
         Whatever the time window, earlier login JWTs (the tenant's, with `tenant_id`) can't create sessions afterward. Short-lived JWTs last
         until they expire.
 
-        Sessions that frameworks keep in items or Redis values aren't covered. The response names those namespaces. `empty_items` and
+        Unlinked sessions that frameworks keep in items or Redis values aren't covered. `untouched` names the namespaces that may have some,
+        judging by up to 10,000 items of each. `empty_items` and
         `empty_redis` empty them completely, whatever the tenant and the time window.
       x-codeSamples:
         - lang: Shell
@@ -2426,6 +2427,9 @@ paths:
         Needs an operator key and feature level 6. Logs the user out everywhere, in all tenants, and deletes their events, login history, and
         the items they own in any namespace. Only the time of the logout stays. If `done` is false, repeat the request.
         `tenant_id` and `namespaces` limit the erasure, and need feature level 7.
+
+        If the ID occurs both in a tenant that has or had its own key and elsewhere, it may be several people. The request then fails with
+        409 `change_refused`, unless it has `tenant_id` or `all_tenants`.
       x-codeSamples:
         - lang: Shell
           source: |
@@ -2447,6 +2451,7 @@ paths:
                 owners: {type: [array, "null"], maxItems: 16, items: {type: string}, description: The person's other IDs as an owner of items.}
                 tenant_id: {type: string, minLength: 1, maxLength: 256, description: "Only the sessions and events of this tenant. Earlier login JWTs then keep working."}
                 namespaces: {type: array, minItems: 1, items: {type: string}, description: "Only the items in these namespaces. With `tenant_id`, the default is those that only this tenant's keys have."}
+                all_tenants: {type: boolean, description: "Without `tenant_id`: erase the ID even if it may be several people."}
       responses:
         "200":
           description: What this request has deleted, or would delete.
@@ -2469,6 +2474,7 @@ paths:
                   without_tenant: {type: boolean, description: True if some of them have no tenant.}
                   namespaces: {type: array, items: {type: string}, description: The namespaces of these items.}
                   untouched_namespaces: {type: array, items: {type: string}, description: Namespaces outside the limits in which the same owners have items.}
+                  separate_tenants: {type: array, items: {type: string}, description: "Only in a dry run, if the ID may be several people: the tenants with their own keys in which it occurs."}
                   done: {type: boolean}
                   missing: {type: array, items: {type: string}, description: "Only after 14 seconds: nodes that may still accept the sessions, for at most `max_staleness`."}
         default: {$ref: "#/components/responses/Problem"}
@@ -2540,9 +2546,10 @@ paths:
 
         **If the cluster has had sessions**, each live session that is also in the backup gets the backup's data and label, and a higher
         `version`. Its token, timeouts, and activity don't change. Revoked sessions stay revoked, and newer sessions don't change. For each
-        user, the later "log out everywhere" applies. The `sessions` parameter is rejected.
+        user, the later "log out everywhere" applies. Items revert if they still have the same owner. Redis values and items without
+        an owner revert only with `sessions=revert`, **which can undo logouts**. Other values of `sessions` are rejected.
 
-        **If the cluster has never had a session**, `sessions` is required. With `all`, every unexpired session is restored with its token,
+        **If the cluster has never had a session**, `sessions` must be `all` or `none`. With `all`, every unexpired session is restored with its token,
         **even if its user has logged out since the backup**. With `none`, only the times of "log out everywhere" are restored, and everyone
         must log in again.
 
@@ -2557,7 +2564,7 @@ paths:
               -H 'Content-Type: application/octet-stream' --data-binary @holdfast.archive
       security: [{bearer: []}]
       parameters:
-        - {name: sessions, in: query, schema: {type: string, enum: [all, none]}}
+        - {name: sessions, in: query, schema: {type: string, enum: [all, none, revert]}}
       requestBody:
         required: true
         content:
@@ -2580,7 +2587,8 @@ paths:
                 additionalProperties: false
                 properties:
                   restored: {type: integer, minimum: 0, description: "Changed to their state in the backup."}
-                  skipped_dead: {type: integer, minimum: 0, description: "Not restored, because they have expired or were deleted."}
+                  skipped_dead: {type: integer, minimum: 0, description: "Not restored, because they have expired or were deleted, or have no owner."}
+                  skipped_unowned: {type: integer, minimum: 1, description: "The Redis values and items without an owner among `skipped_dead`, which need `sessions=revert`."}
                   unchanged: {type: integer, minimum: 0, description: "Already as in the backup."}
                   sessions:
                     type: object
@@ -3705,7 +3713,7 @@ components:
           items: {type: string}
         writable_keys:
           type: [array, "null"]
-          description: "The only top-level fields of `data` that the user may write; `[]` for none. Without it, the user may write all but `--protected-keys`. At most 8 KiB in total. Needs a service key and feature level 6."
+          description: "The only top-level fields of `data` that the user may write; `[]` for none. Without it, the nodes' `--writable-keys` applies, which is empty by default. At most 8 KiB in total. Needs a service key and feature level 6."
           maxItems: 256
           items: {type: string}
         app: {type: [string, "null"], pattern: "^[a-z0-9._-]{0,64}$", description: "The application that the session is valid for at `/auth/check`. Like `email` and `groups`, it needs a service key and feature level 6. No request can change it."}

@@ -24,7 +24,7 @@ var protections = []struct{ setting, consequence string }{
 	{"rate-per-address", "requests from one address aren't limited"},
 	{"create-rate", "the default limit applies"},
 	{"bad-token-rate", "the default limit applies"},
-	{"redis-final-delete", "a late write can undo a logout on the Redis port"},
+	{"redis-final-delete", "only the session keys of known frameworks get final deletes"},
 	{"console-oidc-secret-file", "the console logs people in without a client secret"},
 	{"auth-oidc-secret-file", "logins to applications use no client secret"},
 	{"auth-oidc-params", "logins have no further parameters"},
