@@ -55,7 +55,7 @@ func newLogin(login *auth.Login, named *session.Auth) (session.Auth, error) {
 	switch {
 	case *named != session.Auth{}:
 		return session.Auth{}, session.ErrForbidden.With("the field \"auth\" needs a service key, because a login JWT already contains its values")
-	case !login.HasAuthTime:
+	case login.AuthTime.IsZero():
 		return session.Auth{}, session.ErrLoginInvalid.With("The login JWT does not say when the user authenticated: ask the login issuer for the claim auth_time, usually with max_age, or name the claim that has the time in --jwt-auth-time-claim.")
 	}
 	return login.Auth(), nil

@@ -60,6 +60,15 @@ func stepUpContract(t *testing.T, s subject) {
 		_, err := v.StepUp(ctx, auth(time.Time{}, "aal2", "otp"))
 		wantError(t, err, &holdfast.Error{Code: holdfast.CodeInvalidRequest})
 	})
+	t.Run("takes no time from a login JWT without auth_time", func(t *testing.T) {
+		v := begin(t)
+		login := s.hf.Login(s.issuer.Login(v.user))
+		if got := must.Get(login.Create(ctx, holdfast.NewSession{}))(t).Session.Auth; !got.Time.IsZero() {
+			t.Errorf("got %+v", got)
+		}
+		_, err := login.StepUp(ctx, v.token)
+		wantError(t, err, holdfast.ErrLoginInvalid)
+	})
 	t.Run("is proved by a login JWT of the same user", func(t *testing.T) {
 		v := begin(t)
 		claims := object{"auth_time": at.Add(time.Minute).Unix(), "acr": "aal2", "amr": []string{"pwd", "hwk"}}

@@ -84,7 +84,8 @@ func (l *Login) readAuthentication(claims jwt.MapClaims, from *Issuer) {
 			l.Level, _ = textClaim(claims, name, session.MaxLevelBytes)
 		}
 	}
-	if l.readAuthTime(claims, from.AuthTimeClaim); !l.HasAuthTime {
+	l.readAuthTime(claims, from.AuthTimeClaim)
+	if l.AuthTime.IsZero() {
 		l.readAuthTime(claims, "auth_time")
 	}
 	methods, there := findClaim(claims, from.MethodsClaim)
@@ -95,7 +96,7 @@ func (l *Login) readAuthentication(claims jwt.MapClaims, from *Issuer) {
 	if one, ok := methods.(string); ok {
 		values = []any{one} // some providers send a single value as a string
 	}
-	named := l.HasAuthTime
+	named := !l.AuthTime.IsZero()
 	var amr []string
 	for _, value := range values {
 		if entry, ok := value.(map[string]any); ok {
@@ -134,8 +135,8 @@ func (l *Login) readAuthTime(claims jwt.MapClaims, name string) {
 	if at.Unix() > 0 && at.Before(l.Since) { // Keycloak has sent 0 for an unknown time
 		l.Since = at
 	}
-	if !l.HasAuthTime || at.After(l.AuthTime) {
-		l.AuthTime, l.HasAuthTime = at, true
+	if at.After(l.AuthTime) {
+		l.AuthTime = at
 	}
 }
 

@@ -53,8 +53,7 @@ type Issuer struct {
 	// following ones may lead into an object, as findClaim describes.
 	TenantClaim string
 	// Some providers cannot send the claims auth_time, acr and amr. These fields name the claims that have their content
-	// instead. A token without a time counts as a login at the time when it was issued. If AuthTimeClaim is set, the time
-	// of such a login is unknown.
+	// instead.
 	AuthTimeClaim, LevelClaim, MethodsClaim string
 }
 

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,9 +34,8 @@ type Login struct {
 	// before it by this time, because a refresh token gives an old login new tokens, with a new iat.
 	Since time.Time
 
-	HasAuthTime bool   // the token says it; otherwise AuthTime is IssuedAt or zero
-	Level       string // claim acr; may be empty
-	Methods     string // claim amr, as session.Auth.Methods; may be empty
+	Level   string // claim acr; may be empty
+	Methods string // claim amr, as session.Auth.Methods; may be empty
 }
 
 // Logins verifies login JWTs. It is safe for concurrent use.
@@ -320,10 +320,7 @@ func (l *Logins) describe(login *Login, issuer *tokenIssuer, claims jwt.MapClaim
 		}
 	}
 	login.readAuthentication(claims, &issuer.Issuer)
-	if !login.HasAuthTime {
-		if issuer.AuthTimeClaim == "" {
-			login.AuthTime = login.IssuedAt
-		}
+	if login.AuthTime.IsZero() { // iat is no substitute, because a refresh token renews it without a password
 		issuer.warnWithoutTime(l.cfg.Logger)
 	}
 	return nil
@@ -341,13 +338,10 @@ func (i *trustedIssuer) warnWithoutTenant(log *slog.Logger) {
 // tokens that they issue for a refresh token.
 func (i *trustedIssuer) warnWithoutTime(log *slog.Logger) {
 	i.withoutTime.Do(func() {
-		if i.AuthTimeClaim != "" {
-			log.Warn("a login JWT of this issuer lacks the claim of --jwt-auth-time-claim: if it comes from a refresh token, it undoes a log out everywhere", "until", "restart",
-				"issuer", i.Issuer.Issuer, "claim", i.AuthTimeClaim, "do", "add the claim to refreshed tokens, too, or revoke the refresh tokens of users who log out everywhere")
-			return
-		}
-		log.Warn("login JWTs of this issuer do not say when users authenticated: a recent token counts as a recent login, also after a log out everywhere", "until", "restart",
-			"issuer", i.Issuer.Issuer, "do", "set --jwt-auth-time-claim, as docs/logins.md describes")
+		log.Warn("login JWTs of this issuer do not say when users authenticated: they fail checks for a recent login, "+
+			"and a refreshed one undoes a log out everywhere",
+			"until", "restart", "issuer", i.Issuer.Issuer, "claim", cmp.Or(i.AuthTimeClaim, "auth_time"),
+			"do", "add the claim, also to refreshed tokens, or set --jwt-auth-time-claim, as docs/logins.md describes")
 	})
 }
 

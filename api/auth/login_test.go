@@ -184,7 +184,7 @@ func TestVerify_AcceptsEachAlgorithm(t *testing.T) {
 		text := sign(t, c.method, map[string]any{"kid": c.kid}, goodClaims(), testKeys()[c.key])
 		want := Login{
 			UserID: "auth0|123", TenantID: "org_1", Issuer: testIssuer, Subject: "auth0|123", SID: "s1",
-			IssuedAt: testNow.Add(-time.Minute), AuthTime: testNow.Add(-time.Minute), Since: testNow.Add(-time.Minute),
+			IssuedAt: testNow.Add(-time.Minute), Since: testNow.Add(-time.Minute),
 		}
 		group.Go(func() {
 			if login, err := logins.Verify(t.Context(), text); err != nil || login != want {
@@ -547,14 +547,13 @@ func TestLogin_ReadsAuthTimeLevelAndMethods(t *testing.T) {
 		decoder.UseNumber()
 		var claims jwt.MapClaims
 		must.Do(t, decoder.Decode(&claims))
-		issued := time.Unix(50, 0)
-		login := Login{AuthTime: issued, IssuedAt: time.Unix(2_000_000_000, 0)}
+		login := Login{IssuedAt: time.Unix(2_000_000_000, 0)}
 		login.readAuthentication(claims, &Issuer{AuthTimeClaim: "https://a/x.at", LevelClaim: "https://a/x.acr", MethodsClaim: "https://a/x.amr"})
-		want := issued
+		var want time.Time
 		if c.at != 0 {
 			want = time.Unix(c.at, 0)
 		}
-		if login.Level != c.level || login.Methods != c.methods || login.HasAuthTime != (c.at != 0) || !login.AuthTime.Truncate(time.Second).Equal(want) {
+		if login.Level != c.level || login.Methods != c.methods || !login.AuthTime.Truncate(time.Second).Equal(want) {
 			t.Errorf("%s: got %+v", c.name, login)
 		}
 	}

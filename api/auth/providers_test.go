@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/golang-jwt/jwt/v5"
 
@@ -257,15 +256,16 @@ func TestProvider_TrustsOnlyGoogleManagedEmails(t *testing.T) {
 }
 
 // Auth0 leaves auth_time out of access tokens (auth0.com/docs/secure/tokens/json-web-tokens/create-custom-claims).
-func TestVerify_MissingAuthTimeDependsOnSetting(t *testing.T) {
-	for claim, want := range map[string]time.Time{"": testNow.Add(-time.Minute), "https://shop.example/auth_time": {}} {
+func TestVerify_RecordsNoTimeWithoutClaim(t *testing.T) {
+	for _, claim := range []string{"", "https://shop.example/auth_time"} {
 		var log strings.Builder
 		logins := openTestLogins(t, func(cfg *LoginConfig) {
 			cfg.Issuers[0].AuthTimeClaim, cfg.Logger = claim, slog.New(slog.NewTextHandler(&log, nil))
 		})
-		warned := strings.Contains(log.String(), "set --jwt-auth-time-claim")
+		warnings := func() int { return strings.Count(log.String(), "set --jwt-auth-time-claim") }
+		warnedAtStart := warnings() == 1
 		login, err := logins.Verify(t.Context(), signRS(t, goodClaims()))
-		if err != nil || login.HasAuthTime || !login.AuthTime.Equal(want) || warned != (claim == "") || strings.Contains(log.String(), "refreshed tokens") == warned {
+		if err != nil || login.Auth().Time != 0 || warnedAtStart != (claim == "") || warnings() != 1 {
 			t.Errorf("with the claim %q: %+v, %v; the log says %q", claim, login, err, &log)
 		}
 	}

@@ -48,9 +48,6 @@ func (s *Server) admitBearer(c *request.Call, r *checkRequest, token string) err
 	if err != nil {
 		return cmp.Or(c.CountInvalid(), err)
 	}
-	if !bearer.Login.HasAuthTime {
-		bearer.Login.AuthTime = time.Time{} // as in logIn
-	}
 	err = s.Sessions.CheckLogin(c.Ctx, bearer.Login.Proof(), session.Consistency{})
 	if err == nil && bearer.Alias != nil {
 		err = s.Sessions.CheckLogin(c.Ctx, bearer.Alias.Proof(), session.Consistency{})

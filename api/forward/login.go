@@ -9,7 +9,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"time"
 	"unicode"
 
 	"github.com/holdfastdb/holdfast/api/auth"
@@ -181,9 +180,6 @@ func (s *Server) logIn(c *request.Call, app App, begun *sso.Attempt) error {
 	login, err := f.Login.Login(person.Identity)
 	if err != nil {
 		return err
-	}
-	if !login.HasAuthTime {
-		login.AuthTime = time.Time{} // the token's own time says nothing, because the provider may have asked for no password
 	}
 	c.Caller.Credential, c.Caller.Login, c.Applicant = request.CredentialLogin, &login, &login
 	req := session.Create{

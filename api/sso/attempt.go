@@ -113,7 +113,7 @@ func (c *Client) prompt(begun *Attempt) string {
 // help. Keycloak and LemonLDAP::NG ignore select_account and return the login that they have, so they must ask for a password.
 func (c *Client) ChooseAgain(begun *Attempt, who auth.Identity) *Attempt {
 	login, _ := c.provider.Login(who) // after an error, the time is unknown
-	if !begun.Choose || login.HasAuthTime && login.AuthTime.After(begun.Began()) {
+	if !begun.Choose || login.AuthTime.After(begun.Began()) {
 		return nil
 	}
 	next := *begun

@@ -10,13 +10,11 @@ import (
 
 // auth returns how the user logged in at the identity provider.
 func (l *jwtClaims) auth() holdfast.Auth {
-	at := l.AuthTime
-	if at == 0 {
-		at = l.Issued
+	auth := holdfast.Auth{Issuer: l.Issuer, Subject: l.Subject, SID: l.SID, Method: "jwt", Level: l.Level, Methods: l.Methods}
+	if l.AuthTime != 0 {
+		auth.Time = time.Unix(l.AuthTime, 0).UTC()
 	}
-	return holdfast.Auth{
-		Issuer: l.Issuer, Subject: l.Subject, SID: l.SID, Method: "jwt", Time: time.Unix(at, 0).UTC(), Level: l.Level, Methods: l.Methods,
-	}
+	return auth
 }
 
 // stepUp replaces the login of a session by a newer one of the same user.

@@ -47,6 +47,11 @@ export function stepUpContract(open: () => Promise<Subject>): void {
       expect((await old.refresh({ rotate: true })).token).toBeUndefined();
     });
 
+    test("has no time if its JWT doesn't say when the user authenticated", async () => {
+      const { session } = await holdfast.login(issuer.login(somebody())).create();
+      expect(session.auth.time).toBeNull();
+    });
+
     test("is newer than the last one, and of the same user", async () => {
       const user = somebody();
       const { token } = await holdfast.create({ user_id: user, auth: { time: ago(60) } });

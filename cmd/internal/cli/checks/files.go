@@ -111,7 +111,8 @@ func (c *localChecks) logins(ctx context.Context) []health.Finding {
 	for _, issuer := range cfg.Issuers {
 		if issuer.OmitsAuthTime() && !issuer.LogoutOnly {
 			found = append(found, health.Warning("logins", "add a claim with the time and name it in --jwt-auth-time-claim, as docs/logins.md describes",
-				"access tokens of %s do not say when users authenticated: a recent token counts as a recent login", issuer.Issuer))
+				"access tokens of %s do not say when users authenticated: they fail checks for a recent login, "+
+					"and a refreshed one undoes a log out everywhere", issuer.Issuer))
 		}
 	}
 	for _, set := range logins.KeySets(ctx) {

@@ -116,8 +116,8 @@ export function claims(jwt: string): Claims {
 }
 
 /** Returns the login that a login JWT proves. */
-export function authOf({ iss, sub, sid, iat, auth_time = iat, acr, amr }: Claims): KeptAuth {
-  const time = new Date(auth_time * 1000).toISOString();
+export function authOf({ iss, sub, sid, auth_time, acr, amr }: Claims): KeptAuth {
+  const time = auth_time ? new Date(auth_time * 1000).toISOString() : null;
   return {
     issuer: iss ?? null,
     subject: sub ?? null,
