@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 
 	"github.com/holdfastdb/holdfast/api/auth"
@@ -21,6 +22,8 @@ const (
 	// maxReturnBytes limits the URL to which a login returns, and maxLevelsBytes the levels that it asks for. Both go into a cookie.
 	maxReturnBytes = 2 << 10
 	maxLevelsBytes = 256
+	// maxProviderLag is how far the provider's clock may be behind before a new login looks like an old one.
+	maxProviderLag = 10 * time.Second
 )
 
 // browserAt returns the application on whose host a browser has opened one of the pages under /auth/, and identifies the browser.
@@ -59,6 +62,10 @@ func (s *Server) beginLogin(c *request.Call) error {
 }
 
 func (s *Server) sendToProvider(c *request.Call, app App, begun *sso.Attempt) error {
+	begun.LoggedOut = s.Config.Login.HasLoggedOut(c.Request)
+	if begun.LoggedOut && begun.Silent {
+		return s.showFailure(c, begun, errLoginEnded) // a frame can't ask for the password
+	}
 	return s.showFailure(c, begun, s.Config.Login.Begin(c, c.Request, s.Config.CallbackURL(app), begun))
 }
 
@@ -99,6 +106,8 @@ func (s *Server) FinishLogin(c *request.Call) error {
 		})
 	case loggedIn && !begun.Choose && fulfills(c, present, begun):
 		return s.enter(c, begun.Next) // another tab was faster, and a new session would end that tab's
+	case !begun.LoggedOut && s.Config.Login.HasLoggedOut(c.Request):
+		return s.sendToProvider(c, app, begun) // the tab has been at the provider since before the logout
 	}
 	if next := begun.Retry(c.Request.URL.Query()); next != nil {
 		return s.sendToProvider(c, app, next)
@@ -107,6 +116,9 @@ func (s *Server) FinishLogin(c *request.Call) error {
 		return err
 	}
 	err = s.logIn(c, app, begun)
+	if begun.LoggedOut && (err == nil || cannotPrompt(c.Request.URL.Query())) {
+		s.Config.Login.ForgetLogout(c)
+	}
 	other, _ := errors.AsType[*otherAccount](err)
 	switch {
 	case err == nil:
@@ -119,6 +131,11 @@ func (s *Server) FinishLogin(c *request.Call) error {
 		return s.sendToProvider(c, app, begun)
 	}
 	return s.showFailure(c, begun, explainRejection(c, err))
+}
+
+// cannotPrompt reports whether a callback has an error with which providers reject prompt=login. Insisting would lock the user out.
+func cannotPrompt(callback url.Values) bool {
+	return callback.Get("error") == "invalid_request" || callback.Get("error") == "login_required"
 }
 
 // explainRejection returns a failure for a login from which no session can be created. It returns other errors unchanged.
@@ -170,6 +187,21 @@ func unmet(begun *sso.Attempt, login *session.Auth, now session.Time) error {
 	return nil
 }
 
+// skippedPassword returns an error if the provider has ignored prompt=login after a logout, and may still obey max_age=0. If it has
+// ignored both, the login counts, because the user may have no other way to get in.
+func skippedPassword(c *request.Call, begun *sso.Attempt, login *auth.Login) error {
+	if !begun.LoggedOut || login.AuthTime.IsZero() || begun.Began().Sub(login.AuthTime) <= maxProviderLag {
+		return nil
+	}
+	if !begun.Fresh {
+		return errLoginTooOld
+	}
+	if c.MayNote("password") {
+		c.Log().Warn("the identity provider didn't ask for the password after a logout", "remedy", "set --auth-oidc-logout, as docs/forward-auth.md describes")
+	}
+	return nil
+}
+
 // logIn creates a session for the person whom the provider has sent back, and sets its cookie.
 func (s *Server) logIn(c *request.Call, app App, begun *sso.Attempt) error {
 	f := &s.Config
@@ -193,6 +225,9 @@ func (s *Server) logIn(c *request.Call, app App, begun *sso.Attempt) error {
 	}
 	if !f.allows(&req.Profile) {
 		return cmp.Or(person.NoUserInfo, s.notAllowed(c, begun, &person.Identity))
+	}
+	if err := skippedPassword(c, begun, &login); err != nil {
+		return err
 	}
 	if err := cmp.Or(unmet(begun, &req.Auth, session.FromStd(f.Login.Now())), person.Tokens.Valid()); err != nil {
 		return err
@@ -319,6 +354,9 @@ func (s *Server) LogOut(c *request.Call) error {
 			return err
 		}
 	}
+	if f.Login != nil { // even with a logout at the provider, which the user may cancel
+		f.Login.RememberLogout(c)
+	}
 	if atProvider {
 		return s.logOutAtProvider(c, app, idToken)
 	}
@@ -330,7 +368,7 @@ func hasLeft(c *request.Call) bool { return c.Request.Context().Err() != nil }
 
 func (s *Server) logoutPath() string { return s.Config.path(logoutPage) }
 
-// loggedOutPage ends a logout. The application itself would send the browser to the provider, which may log it in again at once.
+// loggedOutPage ends a logout. The application itself would send the browser to the provider, whose page doesn't say that the logout has worked.
 var loggedOutPage = request.Page{Title: "You are logged out.", Link: "/", Action: "Log in again"}
 
 // loginsOf returns a session's first login and its latest one. A step-up replaces the time and may replace the sid, so then only

@@ -47,6 +47,69 @@ func deadRefreshToken(status int, code string) func(*testing.T, *site) {
 	}
 }
 
+func TestLogout_NextLoginAsksForPassword(t *testing.T) {
+	for name, c := range map[string]struct {
+		ignored           []string
+		noTime            bool // the provider sends no auth_time
+		trips             int  // to the provider
+		asked, complained bool
+	}{
+		"a provider that obeys":             {trips: 1, asked: true},
+		"one that sends no time":            {noTime: true, trips: 1, asked: true},
+		"one that ignores the prompt":       {ignored: []string{"prompt=login"}, trips: 2, asked: true},
+		"one that also ignores max_age":     {ignored: []string{"prompt=login", "max_age=0"}, trips: 2, complained: true},
+		"one that ignores it, with no time": {ignored: []string{"prompt=login"}, noTime: true, trips: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, nil)
+			s.ignored = c.ignored
+			if c.noTime {
+				s.provider.Users["ada"]["auth_time"] = nil
+			}
+			b := s.loggedIn("ada")
+			s.wait(time.Minute)
+			b.send("POST", "/auth/logout").Want(200)
+			b.send("GET", "/auth/login", "Sec-Fetch-Dest: iframe").Want(401).Has("Log in in a new tab")
+			b.send("GET", "/auth/login").Want(303) // an abandoned login changes nothing
+
+			got, trips, asked := b.send("GET", "/auth/login"), 0, false
+			Same(t, false, strings.Contains(got.Header.Get("Location"), "max_age"))
+			for ; b.token() == "" && trips < 3; trips++ {
+				var callback string
+				callback, asked = b.atProvider(got, "ada")
+				got = b.send("GET", callback)
+			}
+			Same(t, []any{c.trips, c.asked, c.complained}, []any{trips, asked, strings.Contains(s.Log.String(), "ask for the password")})
+			b.check("app=wiki").Want(200).WantHeader("Cookie", "theme=dark")
+
+			delete(b.cookies, "__Host-holdfast") // as after a timeout
+			_, asked = b.atProvider(b.send("GET", "/auth/login"), "ada")
+			Same(t, false, asked)
+		})
+	}
+}
+
+func TestLogout_OtherWaysBackIn(t *testing.T) {
+	s := newSite(t, nil)
+	sent := func(redirect Response) url.Values {
+		return Must(url.Parse(redirect.Want(303).Header.Get("Location"))).Query()
+	}
+	b := s.browser()
+	olderTab := b.send("GET", "/auth/login")
+	b.logIn("ada", "/auth/login")
+	b.send("POST", "/auth/logout")
+	callback, _ := b.atProvider(olderTab, "ada")
+	Same(t, "login", sent(b.send("GET", callback)).Get("prompt"))
+	Same(t, "login select_account", sent(b.send("GET", "/auth/login?choose")).Get("prompt"))
+	b.logIn("eve", "/auth/login").Want(403).Has("Use another account")
+
+	for code, prompt := range map[string]string{"access_denied": "login", "invalid_request": "", "login_required": ""} {
+		b.send("POST", "/auth/logout")
+		b.send("GET", "/auth/callback?error="+code+"&state="+sent(b.send("GET", "/auth/login")).Get("state")).Want(403).Has("Log in again")
+		Same(t, prompt, sent(b.send("GET", "/auth/login")).Get("prompt"))
+	}
+}
+
 func TestForwardAuth_ProviderQuirks(t *testing.T) {
 	for name, run := range map[string]func(*testing.T, *site){
 		"Dex and Zitadel reject a dead refresh token": deadRefreshToken(400, "invalid_request"),
@@ -82,6 +145,9 @@ func TestForwardAuth_ProviderQuirks(t *testing.T) {
 			b.logIn("eve", "/auth/login").Want(403).Has("&amp;choose")
 			b.logInTwice("eve", "/auth/login?choose").Want(403).Has("<button>Log out")
 			Same(t, true, b.logOut().Has("id_token_hint"))
+			b.logIn("ada", "/auth/login?choose").Want(303)
+			b = s.browser()
+			b.logIn("eve", "/auth/login").Want(403)
 			b.logInTwice("ada", "/auth/login?choose").Want(303)
 			b.check("app=wiki").Want(200)
 		},

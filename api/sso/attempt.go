@@ -33,6 +33,8 @@ type Attempt struct {
 	MaxAge time.Duration `json:"max_age,omitempty"` // how long ago the person may have authenticated; 0 is no limit
 	Fresh  bool          `json:"fresh,omitempty"`   // the person must authenticate now
 	Silent bool          `json:"silent,omitempty"`  // the provider must show no page
+	// LoggedOut asks for the password, like Fresh, but without max_age=0, with which some providers ask again and again.
+	LoggedOut bool `json:"logged_out,omitempty"`
 
 	State    string   `json:"state"`
 	Nonce    string   `json:"nonce"`
@@ -90,23 +92,25 @@ func (c *Client) Begin(w http.ResponseWriter, r *http.Request, callback string, 
 
 // prompt returns the parameter that says which pages the provider shows.
 func (c *Client) prompt(begun *Attempt) string {
-	var own string
-	switch {
-	case begun.Silent:
+	if begun.Silent {
 		return "none" // the standard allows no other value with it
-	case begun.Fresh:
-		own = "login" // LemonLDAP::NG, Cognito, and authentik ignore max_age=0
-	case begun.Choose:
-		own = "select_account"
+	}
+	var own []string
+	if begun.Fresh || begun.LoggedOut {
+		own = append(own, "login") // LemonLDAP::NG, Cognito, and authentik ignore max_age=0
+	}
+	if begun.Choose && !begun.Fresh {
+		own = append(own, "select_account")
 	}
 	configured := c.cfg.Params["prompt"]
-	if own != "" && (configured == "none" || c.cfg.Issuer.IsEntra()) { // Entra rejects several values
-		return own
-	}
-	if strings.Contains(configured, own) {
+	switch {
+	case own == nil:
 		return configured
+	case c.cfg.Issuer.IsEntra(): // it rejects several values
+		return own[0]
 	}
-	return strings.TrimSpace(own + " " + configured)
+	others := slices.DeleteFunc(strings.Fields(configured), func(value string) bool { return value == "none" || slices.Contains(own, value) })
+	return strings.Join(append(own, others...), " ")
 }
 
 // ChooseAgain returns the login to begin after the caller has rejected a person who wanted another account, or nil if it would not
@@ -164,9 +168,9 @@ type keptAttempt struct {
 	size   int
 }
 
-// IsCookie reports whether a cookie with this name holds a login that has begun, or a LogoutHint.
+// IsCookie reports whether a cookie with this name holds a login that has begun, a LogoutHint, or the mark of a logout.
 func (c *Client) IsCookie(name string) bool {
-	return strings.HasPrefix(name, c.cookieName()) || name == c.hintCookie()
+	return strings.HasPrefix(name, c.cookieName()) || name == c.hintCookie() || name == c.logoutCookie()
 }
 
 // cookieName returns how the cookies' names begin. With "__Host-", no other host can set them.

@@ -43,6 +43,8 @@ func TestPrompt_KeepsTheConfiguredValueWherePossible(t *testing.T) {
 		{entra, "consent", Attempt{}, "consent"},
 		{entra, "consent", Attempt{Choose: true}, "select_account"},
 		{"", "consent", Attempt{Fresh: true, Choose: true}, "login consent"},
+		{entra, "", Attempt{LoggedOut: true, Choose: true}, "login"},
+		{"", "login consent", Attempt{LoggedOut: true, Choose: true}, "login select_account consent"},
 		{"", "login", Attempt{Fresh: true}, "login"},
 		{"", "none", Attempt{Fresh: true}, "login"},
 		{"", "consent", Attempt{Silent: true}, "none"},

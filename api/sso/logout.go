@@ -69,6 +69,25 @@ func (c *Client) Hints(r *http.Request) (hints []LogoutHint) {
 	return hints
 }
 
+// logoutCookie returns the name of the cookie of RememberLogout. It must not begin like those of the attempts.
+func (c *Client) logoutCookie() string {
+	if c.cfg.Secure {
+		return "__Host-out-" + c.cfg.Cookie
+	}
+	return "out-" + c.cfg.Cookie
+}
+
+// RememberLogout marks a browser that has logged out, until ForgetLogout. The provider may still know that browser.
+func (c *Client) RememberLogout(w http.ResponseWriter) {
+	c.setCookie(w, c.logoutCookie(), "1", "/", hintLife)
+}
+
+// ForgetLogout removes the mark of RememberLogout.
+func (c *Client) ForgetLogout(w http.ResponseWriter) { c.setCookie(w, c.logoutCookie(), "", "/", 0) }
+
+// HasLoggedOut reports whether the browser has the mark of RememberLogout.
+func (c *Client) HasLoggedOut(r *http.Request) bool { return len(r.CookiesNamed(c.logoutCookie())) > 0 }
+
 // LogoutURL returns where a browser ends its login at the provider (OpenID Connect RP-Initiated Logout 1.0), or "" if the provider
 // has no such page. The ID token may be empty.
 func (c *Client) LogoutURL(ctx context.Context, idToken, back string) (string, error) {

@@ -178,6 +178,8 @@ func TestProviders_LoginToRevocation(t *testing.T) {
 			c, app, _ := provider.start(t)
 			laptop := visitor{t: t, app: app, client: http.Client{Jar: must.Get(cookiejar.New(nil))(t)}}
 			phone := visitor{t: t, app: app, client: http.Client{Jar: must.Get(cookiejar.New(nil))(t)}}
+			kiosk := visitor{t: t, app: app, client: http.Client{Jar: must.Get(cookiejar.New(nil))(t)}}
+			kiosk.logIn("early, because LemonLDAP ignores prompt=login for five seconds")
 			user := laptop.logIn("at first")
 
 			laptop.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // a refresh needs no login
@@ -190,6 +192,11 @@ func TestProviders_LoginToRevocation(t *testing.T) {
 
 			phone.open("POST", "/auth/logout")
 			phone.logIn("after a logout")
+
+			kiosk.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+			must.Get(kiosk.client.PostForm(app+"/auth/logout", nil))(t).Body.Close()
+			kiosk.client.CheckRedirect = nil
+			kiosk.logIn("after a logout that didn't reach the provider")
 
 			c.says(exitDone, "sessions revoke-user "+user)
 			revoked := time.Now().Unix()

@@ -22,7 +22,6 @@ print $config encode_json({
     cfgNum => 1, cfgDate => 1, portal => "$ENV{ISSUER}/", domain => URI->new($ENV{ISSUER})->host, key => 'any', authentication => 'Demo', userDB => 'Same',
     globalStorageOptions => $files, persistentStorage => 'Apache::Session::File', persistentStorageOptions => $files,
     localSessionStorageOptions => {cache_root => '.'}, locationRules => {},
-    portalForceAuthnInterval => -1,    # by default, prompt=login is ignored for five seconds after a login
     issuerDBOpenIDConnectActivation => 1, oidcServiceMetaDataIssuer => $ENV{ISSUER}, oidcServiceIgnoreScopeForClaims => 1,
     oidcServicePrivateKeySig => $key->get_private_key_string, oidcServicePublicKeySig => $key->get_public_key_x509_string,
     oidcServiceKeyIdSig => 'key',
