@@ -28,8 +28,8 @@ func (p *program) checkVerb() *cobra.Command {
 	cmd := p.command(verb{
 		use: "check", short: "check nodes or the cluster for a monitoring system such as Nagios",
 		long: "Works as a Nagios or Icinga plugin: prints one line with performance data, and exits with 0 (OK), 1 (WARNING), 2 (CRITICAL),\n" +
-			"or 3 (UNKNOWN: a usage error or a rejected key). Without a key, it reads /livez, /readyz, and /metrics of each --addr.\n" +
-			"So list every node, or set an operator key, with which it checks the whole cluster.",
+			"or 3 (UNKNOWN: a usage error, a rejected key, or nodes that it couldn't check). Without a key, it reads /livez, /readyz, and /metrics\n" +
+			"of each --addr. So list every node, or set an operator key. To check only some nodes, add --warn-tolerance 0.",
 		flags: c.Flags, check: c.Check, run: func(ctx context.Context, _ []string) error { return p.check(ctx, c, named) },
 		misused: func(faults []error) error {
 			return p.pluginLine(pluginUnknown, output.OneLine(faults).Error()+`; run "holdfast check --help" for the flags`, nil)

@@ -67,6 +67,9 @@ func statusWith(member string) string {
 
 const wellMember = `{"id":"n3","voter":true,"state":"follower","last_contact_ms":11,"lag":2,"healthy":true}`
 
+// anyProgram responds with 200 on every path, as the server of a single-page app does.
+var anyProgram = http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
+
 func TestCheck_ActsAsMonitoringPlugin(t *testing.T) {
 	leader, follower := testkit.Pages{Leads: true, Metrics: wellMetrics}, testkit.Pages{}
 	soon := fmt.Sprintf("# TYPE %s gauge\n%s %d\n", checks.SeriesCertificate, checks.SeriesCertificate, time.Now().Add(24*time.Hour).Unix())
@@ -90,7 +93,7 @@ func TestCheck_ActsAsMonitoringPlugin(t *testing.T) {
 		want  []string
 	}{
 		{"three nodes that are well", "", nil, []http.Handler{follower, leader, follower}, 0, []string{"HOLDFAST OK: 3 nodes healthy", "is the leader", "survives the loss of 1 more node", "nodes=3;;;0 down=0;~:0;~:1;0 tolerance=1;1:;0:;0 lag=7;~:999;~:99999;0 fresh=0.125s;~:2;~:5;0", "disk_free=60%;20:;10:;0"}},
-		{"one follower alone", "", nil, []http.Handler{follower}, 0, []string{"OK: 1 node healthy"}},
+		{"another program", "", nil, []http.Handler{anyProgram}, 2, []string{"CRITICAL", "lacks the header Holdfast-Node"}},
 		{"one of three is gone", "", nil, []http.Handler{leader, follower, nil}, 1, []string{"WARNING", "does not respond", "down=1;"}},
 		{"one may be gone", "", []string{"--warn-down", "2"}, []http.Handler{leader, follower, nil}, 0, []string{"OK: 2 of 3 nodes healthy", "down=1;~:1;~:1;0"}},
 		{"two of three are gone", "", nil, []http.Handler{follower, nil, nil}, 2, []string{"CRITICAL"}},
@@ -100,7 +103,7 @@ func TestCheck_ActsAsMonitoringPlugin(t *testing.T) {
 		{"a disk is filling", "", nil, []http.Handler{testkit.Pages{Leads: true, Metrics: "holdfast_disk_free_bytes 15\nholdfast_disk_size_bytes 100\n"}}, 1, []string{"15 % of the disk"}},
 		{"a disk is nearly full", "", nil, []http.Handler{testkit.Pages{Leads: true, Metrics: "holdfast_disk_free_bytes 5\nholdfast_disk_size_bytes 100\n"}}, 2, []string{"5 % of the disk", "disk_free=5%"}},
 		{"a certificate ends", "", nil, []http.Handler{testkit.Pages{Leads: true, Metrics: soon}}, 2, []string{"CRITICAL", "cluster certificate", "24h"}},
-		{"metrics that break off are none", "", nil, []http.Handler{testkit.Pages{Leads: true, Metrics: wellMetrics + "holdfast_disk_free_bytes{"}}, 0, []string{"OK: 1 node healthy; "}},
+		{"metrics that break off are none", "", []string{"--warn-tolerance", "0"}, []http.Handler{testkit.Pages{Leads: true, Metrics: wellMetrics + "holdfast_disk_free_bytes{"}}, 0, []string{"OK: 1 node healthy; "}},
 		{"a node that was not fresh for long", "", []string{"--warn-fresh", "10ms", "--crit-fresh", "1m"}, []http.Handler{leader}, 1, []string{"last confirmed that it is up to date 125ms ago"}},
 		{"the whole cluster", key, nil, []http.Handler{testkit.Pages{Status: statusWith(wellMember)}}, 0, []string{"OK: 3 nodes healthy; n1 is the leader; survives the loss of 1 more node", "nodes=3"}},
 		{"a member is down", key, nil, []http.Handler{testkit.Pages{Status: statusWith(`{"id":"n3","voter":true,"state":"down","last_contact_ms":-1,"detail":"does not respond"}`)}}, 1, []string{"WARNING: n3 does not respond", "down=1"}},
@@ -138,7 +141,7 @@ func TestCheckLive_NeedsNoQuorum(t *testing.T) {
 	if code, line := plugin(t, "", []string{"--live"}, lonely); code != pluginOK || !strings.Contains(line, "is alive") {
 		t.Errorf("a node without a quorum: %d %q", code, line)
 	}
-	for name, dead := range map[string]http.Handler{"nobody": nil, "something else": http.NotFoundHandler()} {
+	for name, dead := range map[string]http.Handler{"nobody": nil, "something else": http.NotFoundHandler(), "another program": anyProgram} {
 		if code, line := plugin(t, "", []string{"--live"}, lonely, dead); code != pluginCritical || !strings.Contains(line, "/livez") {
 			t.Errorf("%s: %d %q", name, code, line)
 		}
@@ -188,24 +191,30 @@ func TestCheck_FinishesWhenNodeHangs(t *testing.T) {
 	}
 }
 
-func TestCheck_SaysWhenNodesWereLeftOut(t *testing.T) {
+func TestCheck_UnknownIfNodesWereLeftOut(t *testing.T) {
 	const three = "holdfast_cluster_members 3\n"
-	follower := testkit.Pages{Metrics: three, Status: statusWith(wellMember)}
+	follower, leader := testkit.Pages{Metrics: three, Status: statusWith(wellMember)}, testkit.Pages{Leads: true, Metrics: wellMetrics + three}
+	n1, hidden := testkit.Pages{ID: "n1", Metrics: three}, testkit.Pages{} // the latter has its metrics at --admin-addr
 	for _, c := range []struct {
-		name, key string
-		nodes     []http.Handler
-		leftOut   string
+		name, args string
+		nodes      []http.Handler
+		code       int
+		want       string
 	}{
-		{"one follower", "", []http.Handler{follower}, "the other nodes"},
-		{"two followers", "", []http.Handler{follower, follower}, "the other nodes"},
-		{"a leader whose metrics are at another port", "", []http.Handler{testkit.Pages{Leads: true}}, "any unlisted nodes"},
-		{"all nodes", "", []http.Handler{follower, follower, follower}, ""},
-		{"the leader", "", []http.Handler{testkit.Pages{Leads: true, Metrics: wellMetrics + three}}, ""},
-		{"a follower and a key", "hfo_secret", []http.Handler{follower}, ""},
+		{"one follower", "", []http.Handler{follower}, 3, "only 1 of 3 nodes: list every node"},
+		{"two followers", "", []http.Handler{follower, follower}, 3, "only 2 of 3"},
+		{"the leader, which may be a follower next time", "", []http.Handler{leader}, 3, "only 1 of 3"},
+		{"three names of one node", "", []http.Handler{n1, n1, n1}, 3, "only 1 of 3"},
+		{"two nodes without metrics", "", []http.Handler{hidden, hidden}, 3, "only 2 of an unknown number"},
+		{"three nodes without metrics", "", []http.Handler{hidden, hidden, hidden}, 0, "doesn't list were not checked"},
+		{"all nodes", "", []http.Handler{follower, follower, follower}, 0, "OK: 3 nodes healthy |"},
+		{"all nodes, and one twice", "", []http.Handler{n1, n1, follower, follower}, 0, "OK: 3 nodes healthy |"},
+		{"a dead node", "", []http.Handler{nil}, 2, "refused |"},
+		{"a follower and a key", "--key hfo_secret", []http.Handler{follower}, 0, "3 nodes healthy"},
+		{"a follower on purpose", "--warn-tolerance 0", []http.Handler{follower}, 0, "doesn't list were not checked"},
+		{"two servers with one name", "--warn-tolerance 0", []http.Handler{n1, testkit.Pages{ID: "n1", NotReady: true}}, 2, "not ready"},
 	} {
-		code, line := plugin(t, c.key, nil, c.nodes...)
-		got := regexp.MustCompile(`(\w+ \w+ nodes) were not checked: list all|$`).FindStringSubmatch(line)[1]
-		if code != 0 || got != c.leftOut {
+		if code, line := plugin(t, "", strings.Fields(c.args), c.nodes...); code != c.code || !strings.Contains(line, c.want) {
 			t.Errorf("%s: exit code %d, %s", c.name, code, line)
 		}
 	}

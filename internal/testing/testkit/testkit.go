@@ -2,6 +2,7 @@
 package testkit
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -113,6 +114,7 @@ func (n *StatusPage) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 
 // Pages is a fake node that serves the pages which `holdfast check` and `holdfast doctor` read.
 type Pages struct {
+	ID              string // default: the node's address
 	NotReady, Leads bool
 	Metrics         string
 	Status          string // response to /cluster/status; if empty, the node rejects every key
@@ -125,6 +127,7 @@ func (s Pages) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	switch r.URL.Path {
 	case "/livez":
+		w.Header().Set("Holdfast-Node", cmp.Or(s.ID, r.Host))
 		respond(200, `{"status":"ok"}`)
 	case "/readyz":
 		if s.NotReady {

@@ -3,6 +3,8 @@ package checks
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
@@ -40,14 +42,15 @@ func (c *Plugin) Check() error {
 
 // Judge reads the health pages and the metrics of every node. With a key, it also requests the state of the whole cluster. It
 // returns findings, and the performance data for the monitoring system. If a node rejects the request with a 4xx status, for example
-// because the key is wrong, Judge returns the rejection as an error: the health of the cluster is then unknown.
+// because the key is wrong, Judge returns the rejection as an error: the health of the cluster is then unknown. So it is without a
+// key if the addresses leave members out.
 func (c *Plugin) Judge(ctx context.Context) (found []health.Finding, figures []string, unknown error) {
 	probing, cancel := context.WithTimeout(ctx, c.Timeout/2)
 	defer cancel()
 	nodes := probe(probing, c.Addrs)
 	if c.Key == "" {
 		found, figures = c.limits.judge(nodes, nil, time.Now())
-		return found, figures, nil
+		return found, figures, c.leftOut(nodes)
 	}
 	status, err := statusFrom(ctx, c.Key, nodes)
 	found, figures = c.limits.judge(nodes, status, time.Now())
@@ -58,4 +61,20 @@ func (c *Plugin) Judge(ctx context.Context) (found []health.Finding, figures []s
 		found = append(found, health.Failure("status", "", "%v", err))
 	}
 	return found, figures, nil
+}
+
+// leftOut returns an error if members that weren't asked may be down. That doesn't matter to a check that needs no tolerance.
+func (c *Plugin) leftOut(nodes []probed) error {
+	const remedy = "list every node in --addr, or set an operator key; to check only these addresses, add --warn-tolerance 0"
+	const smallestTolerant = 3
+	if c.limits.tolerance.warn == 0 || !slices.ContainsFunc(nodes, func(n probed) bool { return n.alive }) {
+		return nil
+	}
+	switch asked, members := countNodes(nodes), clusterSize(nodes); {
+	case asked < members:
+		return fmt.Errorf("checked only %d of %d nodes: %s", asked, members, remedy)
+	case members == 0 && asked < smallestTolerant:
+		return fmt.Errorf("checked only %d of an unknown number of nodes: %s", asked, remedy)
+	}
+	return nil
 }

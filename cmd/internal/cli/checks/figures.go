@@ -32,7 +32,7 @@ func (l *limits) judge(nodes []probed, status *clusterstatus.Status, now time.Ti
 	add := func(level clusterstatus.Level, subject, format string, args ...any) {
 		found = append(found, health.Finding{Level: level, Subject: subject, Text: fmt.Sprintf(format, args...)})
 	}
-	f, all := l.figures(), len(nodes)
+	f, all := l.figures(), countNodes(nodes)
 	leader, unhealthy := "", []string(nil)
 	for _, n := range nodes {
 		f.addMetrics(n, now)
@@ -73,14 +73,14 @@ func (l *limits) judge(nodes []probed, status *clusterstatus.Status, now time.Ti
 		add(health.OK, "nodes", "%d %s healthy", all, output.Plural(all, "node"))
 	case len(unhealthy) < all && level == health.OK: // fewer than --warn-down
 		add(health.OK, "nodes", "%d of %d nodes healthy", all-len(unhealthy), all)
-	case len(unhealthy) == all:
+	case len(unhealthy) >= all:
 		add(health.Bad, "nodes", "%s", strings.Join(unhealthy, ", "))
 	default:
 		add(level, "nodes", "%s", strings.Join(unhealthy, ", "))
 	}
 	// If the failure tolerance is known, it came from the status or the leader, which both cover the whole cluster.
-	if others := leftOut(nodes); others != "" && f[tolerance].who == "" {
-		add(health.OK, "nodes", "%s were not checked: list all in --addr, or set an operator key", others)
+	if members := clusterSize(nodes); f[tolerance].who == "" && (members == 0 || members > all) {
+		add(health.OK, "nodes", "any nodes that --addr doesn't list were not checked")
 	}
 	if leader != "" {
 		add(health.OK, "leader", "%s is the leader", leader)
@@ -105,17 +105,14 @@ func (l *limits) judge(nodes []probed, status *clusterstatus.Status, now time.Ti
 	return found, printed
 }
 
-// leftOut describes the members that weren't asked. It returns "" if all were.
-func leftOut(nodes []probed) string {
+// clusterSize returns the number of members according to the nodes' metrics. It returns 0 if --admin-addr hides those.
+func clusterSize(nodes []probed) (members int) {
 	for _, n := range nodes {
-		switch members := n.metric(seriesMembers); {
-		case members > float64(len(nodes)):
-			return "the other nodes"
-		case members > 0:
-			return ""
+		if said := n.metric(seriesMembers); said > float64(members) {
+			members = int(said)
 		}
 	}
-	return "the cluster's size is unknown, and any unlisted nodes"
+	return members
 }
 
 // addMembers adds the figures of the members that run, and returns why members are not healthy.

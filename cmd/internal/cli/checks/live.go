@@ -58,10 +58,15 @@ func askLive(ctx context.Context, addr string) error {
 	if err == nil && response.StatusCode == http.StatusBadRequest && !strings.Contains(addr, "://") {
 		response, _, err = fetch(ctx, anyCertificate, "https://"+addr+"/livez")
 	}
-	if err == nil && response.StatusCode != http.StatusOK {
-		err = fmt.Errorf("status %d", response.StatusCode)
+	switch {
+	case err != nil:
+		return err
+	case response.StatusCode != http.StatusOK:
+		return fmt.Errorf("status %d", response.StatusCode)
+	case response.Header.Get("Holdfast-Node") == "":
+		return errNoNode
 	}
-	return err
+	return nil
 }
 
 // isOwnHost reports whether a host is an address of this machine.

@@ -1,6 +1,7 @@
 package checks
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,6 +21,8 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 )
+
+var errNoNode = errors.New("the response lacks the header Holdfast-Node: give the address of a node, not of another program or a proxy")
 
 // probed is what one node shows without an API key: its health, its metrics and its certificate.
 type probed struct {
@@ -65,6 +68,10 @@ func probeOne(ctx context.Context, addr string) probed {
 		}
 		return p
 	}
+	if p.id == "" {
+		p.problem = fmt.Sprintf("%s: %v", addr, errNoNode)
+		return p
+	}
 	p.alive = true
 	if live.TLS != nil && len(live.TLS.PeerCertificates) > 0 {
 		p.tlsUntil = float64(live.TLS.PeerCertificates[0].NotAfter.Unix())
@@ -102,6 +109,15 @@ func unready(ctx context.Context, client *http.Client, base string) string {
 		}
 	}
 	return fmt.Sprintf("status %d", ready.StatusCode)
+}
+
+// countNodes counts a node once, however many of the addresses lead to it.
+func countNodes(nodes []probed) int {
+	names := make(map[string]bool)
+	for _, n := range nodes {
+		names[cmp.Or(n.id, n.addr)] = true
+	}
+	return len(names)
 }
 
 // metric returns the highest value in all series of a metric, or NaN if there is none.

@@ -3,7 +3,6 @@
 package checks
 
 import (
-	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
@@ -21,10 +20,7 @@ import (
 
 func TestDoctor_FindsNodeOfSystemdUnit(t *testing.T) {
 	needed.NoInstallation(t)
-	pages := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Holdfast-Node", "n1")
-		testkit.Pages{NotReady: true}.ServeHTTP(w, r)
-	}))
+	pages := httptest.NewServer(testkit.Pages{ID: "n1", NotReady: true})
 	defer pages.Close()
 
 	// A shell stands in for the server. It prints a line once it runs, and ends with its input.
