@@ -95,7 +95,7 @@ func (s *stage) find(command, pattern string) string {
 
 // logIn sets TOKEN and ID to a new session of ada, who has no other.
 func (s *stage) logIn() {
-	s.run("holdfast sessions revoke-user ada", succeeds)
+	s.run("holdfast sessions revoke-user ada --namespaces none", succeeds)
 	s.env["TOKEN"] = s.find(`curl $HOLDFAST/api/sessions/create/ -H "Authorization: Bearer $KEY" -H 'Holdfast-Client-IP: 192.0.2.7' `+
 		`-H 'Holdfast-Client-User-Agent: Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0' `+
 		`--json '{"user_id":"ada","tenant_id":"acme","data":{"theme":"light"},"auth":{"method":"password"}}'`, sessionToken.String())
