@@ -1977,8 +1977,8 @@ paths:
       tags: [forward-auth]
       summary: Log out by form.
       description: |
-        Revokes the session in the cookie. With `--auth-oidc-logout`, it also revokes the login's other sessions, and sends the
-        browser to the provider's logout page.
+        Revokes the session in the cookie, and makes the browser's next login ask for the password. With `--auth-oidc-logout`, it also
+        revokes the login's other sessions, and sends the browser to the provider's logout page.
       x-after: finishLogin
       x-codeSamples:
         - lang: Shell
@@ -3357,7 +3357,7 @@ components:
     bearer:
       type: http
       scheme: bearer
-      description: A login JWT (RS256, PS256, ES256 or EdDSA), a service key `hfk_…`, an operator key `hfo_…`, which also permits everything that a service key does, or a support key `hfp_…`.
+      description: A login JWT (signed with RSA, ECDSA, or EdDSA), a service key `hfk_…`, an operator key `hfo_…`, which also permits everything that a service key does, or a support key `hfp_…`.
     clusterKey:
       type: apiKey
       in: header
@@ -3750,7 +3750,7 @@ components:
             issuer: {type: [string, "null"], description: "The identity provider."}
             subject: {type: [string, "null"], description: "The user's ID at the provider."}
             method: {type: [string, "null"], description: "`jwt` for a login JWT, otherwise the value set by the service."}
-            time: {description: "When the user authenticated; null if unknown. For a login JWT this is its claim `auth_time`, or `iat` without that claim.", anyOf: [{$ref: "#/components/schemas/Time"}, {type: "null"}]}
+            time: {description: "When the user authenticated; null if unknown. For a login JWT this is its claim `auth_time`, never `iat`.", anyOf: [{$ref: "#/components/schemas/Time"}, {type: "null"}]}
             acr: {type: string, description: "Level of assurance, from the claim `acr`. Absent if unknown."}
             amr: {type: array, items: {type: string}, description: "Methods, from the claim `amr`. Absent if unknown."}
         device:

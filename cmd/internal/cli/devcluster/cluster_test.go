@@ -70,7 +70,7 @@ func TestLogin_IsAcceptedByServer(t *testing.T) {
 	defer logins.Close()
 	text := must.Get(files.Login("dev|grace", time.Now()))(t)
 	login, err := logins.Verify(t.Context(), text)
-	if err != nil || login.UserID != "dev|grace" || !login.HasAuthTime { // a step-up needs the time
+	if err != nil || login.UserID != "dev|grace" || login.AuthTime.IsZero() { // a step-up needs the time
 		t.Error(login, err)
 	}
 	token, _, err := jwt.NewParser().ParseUnverified(text, jwt.MapClaims{})

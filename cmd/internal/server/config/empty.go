@@ -34,7 +34,7 @@ var protections = []struct{ setting, consequence string }{
 	{"jwt-jwks-url", "the issuer decides where its keys come from"},
 	{"jwt-jwks-file", "the issuer's keys are downloaded"},
 	{"jwt-tenant-claim", "sessions from logins have no tenant"},
-	{"jwt-auth-time-claim", "a recent token can count as a recent login"},
+	{"jwt-auth-time-claim", "a refreshed token can undo a log out everywhere"},
 	{"jwt-logout-audience", "back-channel logouts for other audiences are rejected"},
 	{"jwt-machine-tokens", "applications can log in with their own tokens"},
 	{"jwt-max-lifetime", "the default limit applies"},
