@@ -195,6 +195,12 @@ func TestSessionsVerbs_FailIfAListMeansALiveUser(t *testing.T) {
 	}
 	n.says(exitDone, strings.Fields("sessions revoke-user 44"))
 	n.says(exitFailed, strings.Fields("sessions erase-user --yes 44"), "gitlab|44") // the history is still there
+
+	n.logIn(n.Cluster.Service, `{"user_id":"okta|45","tenant_id":"shop","email":"eve@example.com"}`)
+	for _, line := range []string{"45", "eve@example.com"} {
+		n.says(exitFailed, strings.Fields("sessions erase-user --yes --tenant-id shop "+line), "okta|45")
+		n.says(exitDone, strings.Fields("sessions erase-user --yes --tenant-id office "+line))
+	}
 }
 
 func TestSessionsVerbs_LastLineSaysThatNothingMatched(t *testing.T) {

@@ -45,6 +45,8 @@ func TestManual_OperatorCommandsSucceed(t *testing.T) {
 	must.Do(t, os.WriteFile(filepath.Join(s.dir, "backup.pub"), []byte(identity.Recipient().String()), 0o600))
 	s.run(`curl --fail `+loopback(s.port+1)+`/api/sessions/create/ -H "Authorization: Bearer $HOLDFAST_KEY" -H 'Content-Type: application/json' `+
 		`-d '{"user_id":"7f3a9c1e","app":"wiki","email":"ada@example.com"}'`, succeeds) // logout.md finds it
+	s.run(`curl --fail `+loopback(s.port+1)+`/api/sessions/create/ -H "Authorization: Bearer $HOLDFAST_KEY" -H 'Content-Type: application/json' `+
+		`-d '{"user_id":"ada"}'`, succeeds) // otherwise, ada would seem to mean dev|ada
 	hook := ""
 	for _, page := range []string{"install", "trouble", "runbooks/README", "keys", "logout", "tenants", "personal-data", "console", "webhooks", "operations", "recovery", "backups"} {
 		text := string(must.Get(os.ReadFile("../../../../docs/" + page + ".md"))(t))

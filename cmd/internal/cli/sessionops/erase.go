@@ -51,7 +51,7 @@ func (e *EraseUser) Run(ctx context.Context, c output.Console, users []string) e
 			unmatched = append(unmatched, user)
 		}
 	}
-	faults = append(faults, checkNearby(ctx, &e.Remote, c, unmatched, withHistory))
+	faults = append(faults, checkNearby(ctx, &e.Remote, c, unmatched, userSet{tenant: e.tenant, loggedOut: true}))
 	if erased {
 		said, logout := c.Out, "The logout stays in force: the user ID and its time are kept for 400 days."
 		if e.Output == output.JSON {

@@ -30,12 +30,10 @@ const prefixEnds = `|:/\`
 var wholeNumber = regexp.MustCompile(`^\d+$`)
 
 // userSet says which users checkNearby considers.
-type userSet int
-
-const (
-	loggedIn    userSet = iota
-	withHistory         // also those who are logged out
-)
+type userSet struct {
+	tenant    string // empty for all tenants
+	loggedOut bool   // also users who have only a history; a node lists them only for all tenants
+}
 
 // checkNearby returns an error for each line that has matched nobody, but seems to mean another user. If it can't finish its
 // search, it only warns: a large cluster would otherwise fail the same list forever.
@@ -61,8 +59,8 @@ func checkNearby(ctx context.Context, r *remote.Remote, c output.Console, unmatc
 		}
 	}
 	if n.err != nil {
-		fmt.Fprintf(c.Err, "holdfast: couldn't check whether %s and %d more stand for other users: %v\n",
-			typed(clipped(unmatched[checked])), len(unmatched)-checked-1, n.err)
+		fmt.Fprintf(c.Err, "holdfast: couldn't check %s for similar users, starting with %s: %v\n",
+			output.Count(len(unmatched)-checked, "unmatched ID"), typed(clipped(unmatched[checked])), n.err)
 	}
 	return errors.Join(faults...)
 }
@@ -83,6 +81,16 @@ func (n *nearby) users(ctx context.Context, query url.Values) (ids []string, nex
 		ids, next, n.err = listUsers(ctx, n.r, query)
 	}
 	return ids, next
+}
+
+// candidates returns the users in the set whose IDs begin with a text. With "whole", the IDs must look like that text.
+func (n *nearby) candidates(ctx context.Context, text string, whole bool) []string {
+	query := url.Values{"prefix": {text}, "whole": {strconv.FormatBool(whole)}}
+	if n.among.tenant != "" {
+		query.Set("tenant_id", n.among.tenant)
+	}
+	ids, _ := n.users(ctx, query)
+	return ids
 }
 
 // findPrefixes samples the prefixes of user IDs. After each page, it skips the other users with the same prefix.
@@ -143,7 +151,7 @@ func addressesOf(line string) []string {
 // meantBy returns the users whom a line may mean, sorted.
 func (n *nearby) meantBy(ctx context.Context, line string) (ids []string) {
 	for _, address := range addressesOf(line) {
-		ids = append(ids, usersMatching(n.addressed, ProfileFilter{Email: address})...)
+		ids = append(ids, n.usersMatching(n.addressed, ProfileFilter{Email: address})...)
 	}
 	// An ID that has a history is a user who is logged out. So 42 doesn't mean github|42, or somebody who calls themselves 42.
 	known, _ := n.users(ctx, url.Values{"prefix": {line}, "whole": {"true"}})
@@ -163,12 +171,12 @@ func (n *nearby) withName(ctx context.Context, name string) []string {
 	if n.err == nil {
 		n.err = n.r.Ask(ctx, http.MethodGet, "/api/sessions/?"+url.Values{"name": {name}}.Encode(), &page)
 	}
-	return usersMatching(page.Sessions, ProfileFilter{Name: name})
+	return n.usersMatching(page.Sessions, ProfileFilter{Name: name})
 }
 
-func usersMatching(sessions []sessionView, filter ProfileFilter) (ids []string) {
+func (n *nearby) usersMatching(sessions []sessionView, filter ProfileFilter) (ids []string) {
 	for _, s := range sessions {
-		if s.isOf(filter) {
+		if s.isOf(filter) && (n.among.tenant == "" || s.TenantID == n.among.tenant) {
 			ids = append(ids, s.UserID)
 		}
 	}
@@ -187,10 +195,10 @@ func (n *nearby) withLongerID(ctx context.Context, text string) (found []string)
 		}
 	}
 	for _, wanted := range longer {
-		ids, _ := n.users(ctx, url.Values{"prefix": {wanted}, "whole": {strconv.FormatBool(n.among == withHistory)}})
+		ids := n.candidates(ctx, wanted, n.among.loggedOut)
 		found = append(found, slices.DeleteFunc(ids, func(id string) bool { return !strings.EqualFold(id, wanted) })...)
 	}
-	ids, _ := n.users(ctx, url.Values{"prefix": {text + "@"}})
+	ids := n.candidates(ctx, text+"@", false)
 	return append(found, slices.DeleteFunc(ids, func(id string) bool {
 		name, _, _ := strings.Cut(id, "@")
 		return !strings.EqualFold(name, text)
@@ -203,7 +211,7 @@ func (n *nearby) roundedTo(ctx context.Context, text string) []string {
 	if len(text) <= kept || !wholeNumber.MatchString(text) {
 		return nil
 	}
-	ids, _ := n.users(ctx, url.Values{"prefix": {text[:kept-1]}}) // rounding may have changed the last one
+	ids := n.candidates(ctx, text[:kept-1], false) // rounding may have changed the last one
 	return slices.DeleteFunc(ids, func(id string) bool {
 		if len(id) != len(text) || !wholeNumber.MatchString(id) {
 			return true

@@ -148,7 +148,7 @@ func RevokeUsers(ctx context.Context, r *remote.Remote, c output.Console, users 
 	if len(unmatched) > 0 {
 		fmt.Fprintln(c.Err, "holdfast: USER is a user ID; to log someone out by email address or login name, use --email or --name")
 	}
-	err = errors.Join(err, checkNearby(ctx, r, c, unmatched, loggedIn))
+	err = errors.Join(err, checkNearby(ctx, r, c, unmatched, userSet{}))
 	sayUnmatched(c, "sessions", unmatched, users)
 	return err
 }

@@ -79,7 +79,8 @@ func List(ctx context.Context, r *remote.Remote, c output.Console, user, tenant 
 		if err := hintAtUser(ctx, r, c, "sessions", user); err != nil {
 			return err
 		}
-		if guess := checkNearby(ctx, r, c, []string{user}, withHistory); guess != nil { // the empty list is right all the same
+		guess := checkNearby(ctx, r, c, []string{user}, userSet{loggedOut: true})
+		if guess != nil { // the empty list is right all the same
 			fmt.Fprintf(c.Err, "holdfast: %v\n", guess)
 		}
 		return nil
