@@ -34,6 +34,7 @@ func TestManual_OperatorCommandsSucceed(t *testing.T) {
 		"9080", fmt.Sprint(drillPort), "9081", fmt.Sprint(drillPort+1),
 		"/etc/holdfast", ".holdfast-dev", "0600 cluster.key", "0600 .holdfast-dev/cluster.key",
 		"restore holdfast.archive", "restore --yes holdfast.archive", // on a terminal, the command asks
+		"revert holdfast.archive", "revert --yes holdfast.archive",
 		"revoke-all ", "revoke-all --yes ", "erase-user ", "erase-user --yes ",
 		"curl ", "curl --fail ",
 		"--role service ", "--role service --same-app-as dev-service ", // unlike a new cluster, this one has a service key
