@@ -38,7 +38,11 @@ func CheckSameApp(created ListedKey, sameApp []string, keys []ListedKey) error {
 	}
 	var others []string
 	for _, k := range slices.Concat(plain, limited) {
-		if !slices.ContainsFunc(own, k.sharesLogins) {
+		// An app that gives up its plain key for --no-tenant wants to share less, so that key is no consent to another such app.
+		agreed := func(mine ListedKey) bool {
+			return k.sharesLogins(mine) && (mine.NoTenant || !k.NoTenant || !created.NoTenant)
+		}
+		if !slices.ContainsFunc(own, agreed) {
 			own, others = append(own, k), append(others, k.Name)
 		}
 	}

@@ -98,6 +98,7 @@ func TestKeysCreate_RejectsSharedLogins(t *testing.T) {
 		{"create --role service --name shop-2 --tenant shop", ""},
 		{"create --role service --name blog --tenant blog --same-app-as shop", "share logins with dev-service:"},
 		{"create --role service --name office --no-tenant --same-app-as dev-service", ""},
+		{"create --role service --name wiki --no-tenant --same-app-as dev-service", "share logins with office:"},
 		{"revoke dev-service", ""},
 		{"create --role service --name blog --tenant blog", ""},
 		{"create --role service --name office-2 --no-tenant", "add --same-app-as office. Otherwise, give the new key --tenant"},
