@@ -31,7 +31,7 @@ info:
 
     A service key with `no_tenant` has the same limits, but reaches the sessions that have no tenant. Its lists must name a user.
 
-    A token or a login JWT never reaches the `confined` sessions of another tenant. If the cluster has or had such keys, a token's events
+    A token or a login JWT never reaches the `confined` sessions of another tenant. If the cluster stores such a key, even a revoked one, or a keys file has one, a token's events
     and history cover only its own tenant.
 
     A support key can list, find, and revoke the sessions of all users, list events, and create console links. In its responses, `data`

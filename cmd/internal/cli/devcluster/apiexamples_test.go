@@ -60,7 +60,7 @@ func (s *stage) runExample(spec *apiSpec, op *operation) string {
 		"BACKUP": func() string {
 			return s.find("holdfast snapshot list | grep ' n1 '", `holdfast-\S+`)
 		},
-		"SHA256": func() string { return s.find(`holdfast keys list -o json | grep -A4 '"shop"'`, `[0-9a-f]{64}`) },
+		"SHA256": func() string { return s.find(`holdfast keys list -o json | grep -A4 '"alice"'`, `[0-9a-f]{64}`) },
 		"LEADER": func() string {
 			return s.find("curl -s -w '%{url}%{http_code}' "+s.nodes()+"/leaderz", `127[\d.:]+/leaderz200`)
 		},

@@ -80,6 +80,7 @@ func TestManual_CommandReferenceIsUpToDate(t *testing.T) {
 	s := newStage(t, "--", "--zone", "north")
 	s.env["REDIS_KEY"] = s.file(".holdfast-dev/redis.key")
 	s.logIn()
+	s.run(`curl --fail $HOLDFAST/api/sessions/create/ -H "Authorization: Bearer $KEY" --json '{"user_id":"bob"}'`, succeeds) // it lasts until the restore
 	s.run("holdfast snapshot save monday.archive", succeeds)
 	all := s.helps("holdfast", "")
 	find := func(name string) help { return all[slices.IndexFunc(all, func(h help) bool { return h.name == name })] }
