@@ -2375,7 +2375,7 @@ paths:
         until they expire.
 
         Unlinked sessions that frameworks keep in items or Redis values aren't covered. `untouched` names the namespaces that may have some,
-        judging by up to 10,000 items of each. `empty_items` and
+        because they have an unlinked item, or 10,000 items or more. `empty_items` and
         `empty_redis` empty them completely, whatever the tenant and the time window.
       x-codeSamples:
         - lang: Shell
