@@ -40,8 +40,8 @@ func TestManual_OperatorCommandsSucceed(t *testing.T) {
 		"--role service ", "--role service --same-app-as dev-service ", // unlike a new cluster, this one has a service key
 	)
 	s.env["JWT"] = strings.TrimSpace(s.run("holdfast dev login --user grace", succeeds)) // dev|ada would fail the pages' commands for ada
-	s.run("holdfast keys create --role support --name shop", succeeds) // keys.md revokes it
-	identity := must.Get(age.GenerateX25519Identity())(t)              // in backups.md, age-keygen writes these files
+	s.run("holdfast keys create --role support --name shop", succeeds)                   // keys.md revokes it
+	identity := must.Get(age.GenerateX25519Identity())(t)                                // in backups.md, age-keygen writes these files
 	must.Do(t, os.WriteFile(filepath.Join(s.dir, "backup.key"), []byte(identity.String()), 0o600))
 	must.Do(t, os.WriteFile(filepath.Join(s.dir, "backup.pub"), []byte(identity.Recipient().String()), 0o600))
 	s.run(`curl --fail `+loopback(s.port+1)+`/api/sessions/create/ -H "Authorization: Bearer $HOLDFAST_KEY" -H 'Content-Type: application/json' `+

@@ -128,8 +128,8 @@ func (e *EraseUser) eraseOne(ctx context.Context, c output.Console, user string)
 	}
 	severalPeople := len(found.Separate) > 0
 	if severalPeople && (e.yes || !c.Interactive()) {
-		return false, fmt.Errorf("%s wasn't erased, because that ID may be several people (tenants with their own keys: %s): add --tenant-id, "+
-			"or run the command in a terminal without --yes to erase them all", typed(user), output.Listed(found.Separate))
+		return false, fmt.Errorf("%s wasn't erased, because that ID may be several people (tenants with their own keys: %s): add --tenant-id "+
+			"to erase only one tenant's user, or run the command in a terminal without --yes to erase them all", typed(user), output.Listed(found.Separate))
 	}
 	if !e.yes {
 		describeErased(c.Err, "this erases", user, &found)

@@ -52,7 +52,7 @@ func checkNearby(ctx context.Context, r *remote.Remote, c output.Console, unmatc
 	for _, line := range unmatched {
 		if ids := n.meantBy(ctx, line); len(ids) > 0 {
 			faults = append(faults, fmt.Errorf("nothing was found for %s: did you mean %s? "+
-				"Pass that ID instead, or leave this one out if it's somebody else", typed(clipped(line)), alternatives(ids)))
+				"Pass that ID instead, or leave this one out if it's somebody else or was already erased", typed(clipped(line)), alternatives(ids)))
 		}
 		if n.err == nil {
 			checked++
