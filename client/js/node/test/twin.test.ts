@@ -1,3 +1,4 @@
+import { queryObjects } from "node:v8";
 import { Holdfast, UnavailableError } from "@holdfast/node";
 import { createTwin } from "@holdfast/node/testing";
 import { createVerifier } from "@holdfast/node/tokens";
@@ -110,4 +111,15 @@ describe("the twin besides", () => {
     expect((await verifier.verify(await first)).data).toEqual({ plan: "free" });
     expect((await verifier.verify(await second)).data).toEqual({ plan: "pro" });
   });
+});
+
+test("an event stream ends at an abort, even after a garbage collection", async () => {
+  const twin = createTwin();
+  const { token } = await twin.create({});
+  const gone = new AbortController();
+  const next = twin.session(token).events({ signal: gone.signal })[Symbol.asyncIterator]().next();
+  await new Promise(setImmediate); // the stream is open
+  queryObjects(Request); // collects the garbage
+  gone.abort();
+  expect((await next).done).toBe(true);
 });

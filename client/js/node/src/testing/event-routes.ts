@@ -42,7 +42,7 @@ function list(log: Log, call: Call, filter: Filter): Reply {
 function follow(log: Log, call: Call, filter: Filter, name: (event: SessionEvent) => string): Reply {
   const text = new TextEncoder();
   const after = call.header("last-event-id") ?? log.end;
-  const { signal } = call.request;
+  const { request } = call; // the stream must keep it, because a garbage-collected request's signal never aborts
   let stop: () => void;
   const body = new ReadableStream<Uint8Array>({
     start(stream) {
@@ -52,9 +52,9 @@ function follow(log: Log, call: Call, filter: Filter, name: (event: SessionEvent
           stream.enqueue(text.encode(`id: ${event.id}\nevent: ${name(event)}\ndata: ${JSON.stringify(event)}\n\n`));
         }
       });
-      signal.addEventListener("abort", () => {
+      request.signal.addEventListener("abort", () => {
         stop();
-        stream.error(signal.reason);
+        stream.error(request.signal.reason);
       });
     },
     cancel: () => stop(),
