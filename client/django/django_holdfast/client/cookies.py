@@ -110,3 +110,12 @@ def merged(lines: Iterable[str], element: str) -> str:
     if {each.strip().lower() for each in text.split(",")} & {"*", element.lower()}:
         return text
     return f"{text}, {element}" if text else element
+
+
+def private(lines: Iterable[str]) -> str:
+    """Adds ``private`` to the lines of a Cache-Control, unless the view has decided whether shared caches may store its
+    response. Many CDNs ignore ``Vary: Cookie``, and would give one user's response to everyone.
+    """
+    text = ", ".join(filter(None, lines))
+    names = {each.partition("=")[0].strip().lower() for each in text.split(",")}
+    return text if names & {"public", "s-maxage", "no-store"} else merged([text], "private")
