@@ -1,4 +1,4 @@
-"""Tests of the warnings of ``manage.py check`` about the session engine."""
+"""Tests of the warnings and errors of ``manage.py check`` about the session engine."""
 
 from __future__ import annotations
 
@@ -6,10 +6,12 @@ from typing import Any
 
 from django.conf import settings
 from django.contrib.sessions.middleware import SessionMiddleware
+from django.core.exceptions import ImproperlyConfigured
 from django.http import HttpRequest
 from django.test import SimpleTestCase, override_settings
 from django_holdfast import middleware
 from django_holdfast.apps import check_settings
+from django_holdfast.sessions import SessionStore
 
 DATABASE = "django.contrib.sessions.backends.db"
 
@@ -42,6 +44,11 @@ def plain_function(get_response: Any) -> Any:
 def warnings(**changes: Any) -> str:
     with override_settings(**changes):
         return "\n".join(each.msg for each in check_settings())
+
+
+def errors(**changes: Any) -> list[str]:
+    with override_settings(**changes):
+        return [each.id for each in check_settings() if each.is_serious()]
 
 
 class CheckTests(SimpleTestCase):
@@ -86,9 +93,9 @@ class CheckTests(SimpleTestCase):
 
 
 class TenantTableTests(SimpleTestCase):
-    def test_only_a_user_table_per_tenant_gets_a_warning(self) -> None:
+    def test_only_a_user_table_per_tenant_is_an_error(self) -> None:
         users, types = ["django.contrib.auth"], {"HAS_MULTI_TYPE_TENANTS": True}
-        for changes, warns in (
+        for changes, fails in (
             ({"TENANT_APPS": users}, True),
             ({"TENANT_APPS": ["django.contrib.auth.apps.AuthConfig"], "MIDDLEWARE": []}, True),
             ({"TENANT_APPS": users, "SESSION_ENGINE": DATABASE}, True),
@@ -98,4 +105,10 @@ class TenantTableTests(SimpleTestCase):
             ({**types, "TENANT_TYPES": {"public": {"APPS": users}, "shop": {"APPS": users}}}, True),
         ):
             with self.subTest(changes):
-                self.assertEqual("its own user table" in warnings(**changes), warns)
+                self.assertEqual(errors(**changes), ["holdfast.E001"] if fails else [])
+
+    def test_the_engine_refuses_without_the_check(self) -> None:
+        with override_settings(TENANT_APPS=["django.contrib.auth"]):
+            self.assertRaisesRegex(ImproperlyConfigured, "its own user table", SessionStore)
+        with override_settings(TENANT_APPS=["orders"]):
+            SessionStore()
