@@ -61,6 +61,7 @@ export const inCI: RegExp[] = [
   / 16 app: guarded logout, redirect$/,
   /^webkit 16 app: revocation, download$/,
   /^chromium 15 app: logout, push\+refresh$/,
+  /^chromium 1[56] app: expiry, action$/,
   /^chromium 15 pages: logout, push$/,
   /^chromium 16 pages: logout by form, redirect$/,
   /^chromium 16-cache app: logout, back$/,

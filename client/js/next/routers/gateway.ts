@@ -15,6 +15,8 @@ export interface Conditions {
   logsInElsewhere?: boolean;
   /** Pages lose their `no-store`, so the back/forward cache may keep them. */
   isCacheable?: boolean;
+  /** The event stream delivers nothing until the browser has requested the login page. */
+  isStreamLate?: boolean;
   beforeRender?: () => Promise<unknown>;
 }
 
@@ -92,10 +94,13 @@ export class Gateway {
     const [received] = (await once(sent, "response")) as [IncomingMessage];
     this.hasStream ||= isStream;
     if (url.endsWith("?slow")) await pause(1500);
-    if (logsInElsewhere || url === "/api/logout") received.headers.location &&= this.elsewhere;
+    if (logsInElsewhere || url === "/logout") received.headers.location &&= this.elsewhere;
     if (isCacheable && isPage) received.headers["cache-control"] = "private, max-age=0";
     response.writeHead(received.statusCode!, JSON.parse(swap(JSON.stringify(received.headers))));
-    for await (const chunk of received) response.write(isPage ? swap(chunk.toString("latin1")) : chunk, "latin1");
+    for await (const chunk of received) {
+      while (isStream && this.conditions.isStreamLate && !this.log.some((line) => line.includes("/login"))) await pause(50);
+      response.write(isPage ? swap(chunk.toString("latin1")) : chunk, "latin1");
+    }
     return response.end();
   }
 }

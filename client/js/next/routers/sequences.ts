@@ -73,6 +73,10 @@ const revocation: Part = { from: "ada", backend: "revoke" };
 const lateRedirect: Part = { ...leaving, code: `${late}; location.assign(away)` };
 const andBack: Part = { code: "location.assign(away)", leaves: true, goesBack: "from elsewhere", isCacheable: true };
 const action = (name: string): Part => ({ ...leaving, only: "app", inAction: true, code: `await app.actions.${name}(away)` });
+/** Ends the session without the page's knowledge, as if the laptop had slept. */
+const unnoticed = (code: string): Part =>
+  ({ from: "ada", page: "account", only: "app", isStreamLate: true, code: `await fetch("/api/session", { method: "DELETE" }); ${code}` });
+const submit = (path: string): string => `Object.assign(document.querySelector("form"), { action: "${path}" }).submit()`;
 
 export const sequences: Sequence[] = [
   ...Object.entries(changes).flatMap(([a, change]) =>
@@ -94,6 +98,9 @@ export const sequences: Sequence[] = [
   sequence("logout by form, redirect", { ...guarded, code: `document.querySelector("form").submit()` }, leaving),
   sequence("logout by action, redirect", { from: "ada", page: "account" }, action("logOut")),
   sequence("update by action, redirect", { from: "ada", to: "ada" }, action("pay")),
+  sequence("expiry, action", unnoticed("await app.actions.pay(away)"), { inAction: true }),
+  sequence("expiry, form", unnoticed(submit("/app/account"))),
+  sequence("expiry, logout by form", unnoticed(submit("/logout")), leaving),
   sequence("logout, redirect+back", logout, andBack),
   sequence("revocation, redirect+back", revocation, andBack),
   sequence("revocation, download", revocation, { code: `document.querySelector("a").click()`, leaves: true, downloads: true }),

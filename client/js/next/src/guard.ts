@@ -71,7 +71,7 @@ function isNavigation({ headers }: Request): boolean {
 }
 
 /** Returns the path to open after the login: the requested page, or the page with the form that was sent. */
-function returnTo({ method, url, headers }: Request): string {
+export function returnTo({ method, url, headers }: Request): string {
   const page = method === "GET" || method === "HEAD" ? url : (headers.get("referer") ?? "/");
   const { pathname, search } = URL.canParse(page) ? new URL(page) : new URL("http://here.invalid/");
   return removeBasePath(pathname) + search;

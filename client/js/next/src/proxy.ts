@@ -1,6 +1,7 @@
 import { HoldfastError } from "@holdfast/node";
 import { failure, type Application } from "@holdfast/node/adapter";
 import { NextResponse, type NextRequest } from "next/server.js";
+import { returnTo } from "./guard.js";
 import type { NextOptions, SignInPath } from "./options.js";
 import { hasHost, signInAddress } from "./return-path.js";
 
@@ -11,7 +12,7 @@ export type Proxy = (request: NextRequest) => Promise<Response>;
  * Redirects signed-out visitors to the sign-in page before anything is rendered. If it `requires` only a cookie,
  * the check costs nothing. For a live session or a user, it reads the session from the cluster. Pages and
  * actions must still check the session, because the matcher of `proxy.ts` may not select all paths that lead to them.
- * Only GET and HEAD requests are redirected: a server action, which is a POST, must call `protect` itself.
+ * It checks every method, because a POST renders a page too, and a rewrite passes on any request.
  */
 export function sessionProxy(
   application: Application<any>,
@@ -20,9 +21,11 @@ export function sessionProxy(
   consistency?: NextOptions["consistency"],
 ): Proxy {
   return async (request) => {
-    if (request.method !== "GET" && request.method !== "HEAD") return NextResponse.next();
+    const { method, nextUrl } = request;
+    // A user whose session has expired must still be able to log out at the identity provider.
+    if (method === "POST" && /^\/logout\/?$/.test(nextUrl.pathname)) return NextResponse.next();
     // Logged-out visitors need these routes of `createLogin`. A redirect would begin one login after another.
-    if (/^\/login\/(callback|start)\/?$/.test(request.nextUrl.pathname)) return NextResponse.next();
+    if (/^\/login\/(callback|start)\/?$/.test(nextUrl.pathname)) return NextResponse.next();
     // `set` does nothing, because the proxy only reads cookies.
     const cookies = { get: (name: string) => request.cookies.get(name), set: () => {} };
     const browser = application.browser(request.headers, cookies);
@@ -41,15 +44,18 @@ export function sessionProxy(
         return wantsPage(request) ? trouble() : answer;
       }
     }
-    const { nextUrl } = request;
     const address = signInAddress(signInPath, nextUrl.pathname + nextUrl.search);
-    const { href, pathname, search } = new URL(address, nextUrl.origin);
-    // A copy of `nextUrl` keeps the application's basePath and the language.
-    const target = hasHost(address) ? href : Object.assign(nextUrl.clone(), { pathname, search });
+    const target = resolve(address, nextUrl);
     // If the matcher of proxy.ts selects the sign-in page too, a redirect would lead to itself.
     if (withoutQuery(target) === withoutQuery(nextUrl)) return NextResponse.next();
     // After the login, browsers would repeat a stored redirect when the user goes back or forward in the history.
     const headers = { "Cache-Control": "no-store" };
+    if (method !== "GET" && method !== "HEAD") {
+      if (request.headers.has("next-action")) return redirectAction(address);
+      if (!wantsPage(request)) return new Response(null, { status: 401, headers });
+      // Return to the page with the form, because its target may accept only a POST.
+      return NextResponse.redirect(resolve(signInAddress(signInPath, returnTo(request)), nextUrl), { status: 303, headers });
+    }
     if (requires === "user" && !wantsPage(request) && !isRefresh(request)) {
       // The router of Next.js keeps a redirect despite that header. After an empty response, it loads the whole page.
       // Most prefetches have Next-Url, and get a status that browsers don't log as an error. The router's other
@@ -59,6 +65,21 @@ export function sessionProxy(
     }
     return NextResponse.redirect(target, { headers });
   };
+}
+
+/** Returns the URL of an address. A copy of `nextUrl` keeps the application's basePath and the language. */
+function resolve(address: string, nextUrl: NextRequest["nextUrl"]): URL | string {
+  const { href, pathname, search } = new URL(address, nextUrl.origin);
+  return hasHost(address) ? href : Object.assign(nextUrl.clone(), { pathname, search });
+}
+
+/**
+ * Rejects a server action, and sends the router to `address`. The router adds the basePath. The header is undocumented,
+ * so ../routers tests it. A router that ignores it still fails the action, because of the status.
+ */
+function redirectAction(address: string): Response {
+  const escaped = address.replace(/;|[^!-~]+/g, encodeURIComponent);
+  return new Response(null, { status: 401, headers: { "Cache-Control": "no-store", "x-action-redirect": `${escaped};push` } });
 }
 
 const wantsPage = ({ headers }: Request): boolean => headers.get("accept")?.includes("text/html") ?? false;

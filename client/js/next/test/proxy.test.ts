@@ -32,7 +32,6 @@ test("the optimistic proxy looks for a cookie, and the strict one asks", async (
   const redirect = await holdfast.strictProxy(request(browser));
   expect(location(redirect)).toBe(signIn);
   expect(redirect.headers.get("cache-control"), "else going forward after the login repeats it").toBe("no-store");
-  expect(location(await holdfast.strictProxy(request(browser, "POST"))), "an action redirects by itself").toBeNull();
 
   twin.outage = true;
   const log = vi.spyOn(console, "error").mockReturnValue();
@@ -72,6 +71,44 @@ test.each<[name: string, status: number, headers: Record<string, string>]>([
   const responses = await Promise.all([userProxy(visit), strictProxy(visit), proxy(visit)]);
   expect(responses.map((response) => response.status)).toEqual([status, 307, 307]);
   expect((await userProxy(new NextRequest("https://shop.example/login", { headers }))).status).toBe(200);
+});
+
+const form = { accept: "text/html", referer: "https://shop.example/cart" };
+
+test.each<[method: string, path: string, headers: Record<string, string>, status: number, target: string | null]>([
+  ["POST", "/account", { "next-action": "7f" }, 401, "/login?return_to=%2Faccount;push"],
+  ["POST", "/account/orders", form, 303, "https://shop.example/login?return_to=%2Fcart"],
+  ["POST", "/account", {}, 401, null],
+  ["PUT", "/account", { "next-url": "/" }, 401, null],
+  ["OPTIONS", "/account", {}, 401, null],
+  ["PUT", "/logout", {}, 401, null],
+  ["POST", "/logout/all", {}, 401, null],
+  ["POST", "/logout", form, 200, null],
+  ["POST", "/login", form, 200, null],
+  ["POST", "/login", { "next-action": "7f" }, 200, null],
+  ["POST", "/login/callback", form, 200, null],
+])("a logged-out visitor's %s %s with %j gets status %i, and a user's passes", async (method, path, headers, status, target) => {
+  const twin = createTwin();
+  const { proxy, strictProxy, userProxy } = createHoldfast({ client: twin });
+  const cookie = `__Host-holdfast=${(await twin.create({ user_id: "ada" })).token}`;
+  const visit = (more = {}) => new NextRequest(`https://shop.example${path}`, { method, headers: { ...headers, ...more } });
+  for (const each of [proxy, strictProxy, userProxy]) {
+    const response = await each(visit());
+    expect([response.status, location(response) ?? response.headers.get("x-action-redirect")]).toEqual([status, target]);
+    expect((await each(visit({ cookie }))).status).toBe(200);
+  }
+});
+
+test.each([
+  ["/shop/login", "/login?return_to=%2Faccount;push"],
+  ["https://id.example/вход;a", "https://id.example/%D0%B2%D1%85%D0%BE%D0%B4%3Ba?return_to=%2Faccount;push"],
+])("below a basePath, an action finds the sign-in page %s", async (signInPath, target) => {
+  vi.stubEnv("__NEXT_ROUTER_BASEPATH", "/shop");
+  const action = { method: "POST", headers: { "next-action": "7f" }, nextConfig: { basePath: "/shop" } };
+  const { proxy } = createHoldfast({ client: createTwin(), signInPath });
+  const { headers } = await proxy(new NextRequest("https://shop.example/shop/account", action));
+  vi.unstubAllEnvs();
+  expect(headers.get("x-action-redirect")).toBe(target);
 });
 
 test.each<[name: string, signInPath: string, at: string, target: string | null]>([

@@ -1,4 +1,4 @@
 import { sessions } from "./session";
 
 export const middleware = sessions.userProxy;
-export const config = { matcher: "/app/account", runtime: "nodejs" };
+export const config = { matcher: ["/app/account", "/logout"], runtime: "nodejs" };

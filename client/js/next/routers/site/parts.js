@@ -13,7 +13,7 @@ export function Controls({ actions }) {
     window.app = { ...state, router: pagesRouter ?? appRouter, startTransition, actions };
   });
   return (
-    <form method="post" action="/api/logout">
+    <form method="post" action="/logout">
       <p id="hook">{describe(state.session)}</p>
       <a href="/invoice">Invoice</a>
     </form>

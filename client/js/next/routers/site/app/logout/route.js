@@ -1,4 +1,4 @@
-import { sessions } from "../../../session";
+import { sessions } from "../../session";
 
 export async function POST() {
   await sessions.signOut();
