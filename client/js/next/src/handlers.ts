@@ -39,14 +39,6 @@ export type RouteWrapper = <Asked extends Request, Rest extends unknown[]>(
   handler: (request: Asked, ...rest: Rest) => Response | Promise<Response>,
 ) => (request: Asked, ...rest: Rest) => Promise<Response>;
 
-/** Keeps a response out of CDNs, many of which ignore `Vary: Cookie`, unless its handler has decided who may cache it. */
-function addPrivate(headers: Headers): void {
-  const directives = headers.get("Cache-Control")?.split(",") ?? [];
-  if (!directives.some((each) => /^(public|private|no-store|s-maxage=.*)$/i.test(each.trim()))) {
-    headers.append("Cache-Control", "private");
-  }
-}
-
 /** Returns the function `withSession`. */
 export function routeWrapper({ origins }: Application<any>): RouteWrapper {
   return (handler) =>
@@ -54,8 +46,7 @@ export function routeWrapper({ origins }: Application<any>): RouteWrapper {
       try {
         origins.check(request.method, request.headers);
         const response = changeable(await handler(request, ...rest));
-        addPrivate(response.headers);
-        keepPrivate(response.headers, true); // Next.js adds the cookies later, so assume that there are some
+        keepPrivate(response.headers, { setsCookies: true }); // Next.js adds the cookies later, so assume that there are some
         return response;
       } catch (error) {
         return failure(error);

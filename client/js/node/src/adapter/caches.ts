@@ -1,16 +1,30 @@
 import type { ServerResponse } from "node:http";
 
-/** Tells caches that a response depends on the session, or sets its cookies. A cache that ignores `Vary` may still share it. */
-export function keepPrivate(head: Headers | ServerResponse, setsCookies: boolean): void {
+/**
+ * Tells caches that a response depends on the session. Many CDNs ignore `Vary`, so a response for a browser with a
+ * session is also `private`, unless its handler has decided who may cache it.
+ */
+export function keepPrivate(
+  head: Headers | ServerResponse,
+  { hasToken, setsCookies }: { hasToken?: boolean; setsCookies: boolean },
+): void {
   merge(head, "Vary", "Cookie");
+  const directives = listOf(head, "Cache-Control").split(",");
+  const isDecided = directives.some((each) => /^(public|no-store|s-maxage=.*)$/i.test(each.trim()));
+  if ((hasToken || setsCookies) && !isDecided) {
+    merge(head, "Cache-Control", "private");
+  }
   if (setsCookies) {
     merge(head, "Cache-Control", 'no-cache="Set-Cookie"');
   }
 }
 
+const listOf = (head: Headers | ServerResponse, name: string): string =>
+  "getHeader" in head ? [head.getHeader(name) ?? []].flat().join(", ") : (head.get(name) ?? "");
+
 /** Adds an element to a header that is a list. The result is one line, because some middleware reads only one. */
 function merge(head: Headers | ServerResponse, name: string, element: string): void {
-  const list = "getHeader" in head ? [head.getHeader(name) ?? []].flat().join(", ") : (head.get(name) ?? "");
+  const list = listOf(head, name);
   const has = list.split(",").some((each) => ["*", element.toLowerCase()].includes(each.trim().toLowerCase()));
   const merged = has ? list : list ? `${list}, ${element}` : element;
   "getHeader" in head ? head.setHeader(name, merged) : head.set(name, merged);
@@ -22,7 +36,7 @@ const watched = new WeakSet<ServerResponse>();
  * Calls `keepPrivate` just before the headers are written, because the application or its middleware may replace them
  * until then. `cookie` is the beginning of the names of the session's cookies.
  */
-export function keepPrivateWhenSent(response: ServerResponse, cookie: string): void {
+export function keepPrivateWhenSent(response: ServerResponse, cookie: string, hasToken: boolean): void {
   if (watched.has(response) || !response.writeHead) {
     return;
   }
@@ -34,7 +48,7 @@ export function keepPrivateWhenSent(response: ServerResponse, cookie: string): v
       Object.entries(all.pop() as object).forEach(([name, value]) => response.setHeader(name, value));
     }
     const cookies = [response.getHeader("Set-Cookie") ?? []].flat();
-    keepPrivate(response, cookies.some((line) => String(line).startsWith(cookie)));
+    keepPrivate(response, { hasToken, setsCookies: cookies.some((line) => String(line).startsWith(cookie)) });
     return writeHead.apply(response, all);
   };
 }

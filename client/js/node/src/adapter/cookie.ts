@@ -132,6 +132,13 @@ export class CookieSettings {
     return all.sort((a, b) => (rank(a) === rank(b) ? 0 : rank(a) > rank(b) ? -1 : 1));
   }
 
+  /** Reports whether a request has a cookie with a session's token, valid or not. */
+  hasToken(headers: Headers): boolean {
+    const names = [this.name, this.formerName, this.actingName];
+    const pairs = headers.get("cookie")?.split(/; */) ?? [];
+    return pairs.map((pair) => pair.split("=")).some(([name, value]) => value && names.includes(name));
+  }
+
   /** Returns the log index of the browser's last write, from its cookies. */
   index(headers: Headers, cookies: Cookies): string | undefined {
     return valuesOf(this.indexName, headers, cookies).reduce<string | undefined>(later, undefined);

@@ -34,7 +34,7 @@ export function browserOf<Data extends object>(
   // Express adds the response to its request.
   const outgoing = response instanceof Headers ? undefined : (response ?? (request as { res?: ServerResponse }).res);
   if (outgoing) {
-    keepPrivateWhenSent(outgoing, application.cookie.name);
+    keepPrivateWhenSent(outgoing, application.cookie.name, application.cookie.hasToken(headers));
   }
   const connection = { ...connectionOf(request), ...(address && { address }) };
   const arrival = { request, connection, isAnswered: isAnswered || outgoing?.headersSent };

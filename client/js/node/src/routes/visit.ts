@@ -16,6 +16,7 @@ import type {
   ShortTokenRequest,
 } from "../types.js";
 import { browserOf } from "./browsers.js";
+import { headersOf } from "./node-request.js";
 
 /** The session functions for one request. `WebHoldfast` describes each of them. */
 export interface Visit<Data extends object = AnyData> {
@@ -32,7 +33,7 @@ export interface Visit<Data extends object = AnyData> {
   setProviderTokens(tokens: ProviderTokens): Promise<void>;
   accessToken(): Promise<string>;
   /**
-   * Returns the response with the session's cookies, and with `Vary: Cookie` for caches.
+   * Returns the response with the session's cookies, and with `Vary` and `Cache-Control` for caches.
    * It adds those even if the visit is unused, because a streamed part of the page or a subrequest may use the session.
    */
   finish(response: Response): Response;
@@ -91,7 +92,8 @@ export function visitOf<Data extends object>(
       const finished = changeable(given);
       const lines = cookies.getSetCookie();
       lines.forEach((line) => finished.headers.append("Set-Cookie", line));
-      keepPrivate(finished.headers, lines.length > 0);
+      const hasToken = application.cookie.hasToken(headersOf(request));
+      keepPrivate(finished.headers, { hasToken, setsCookies: lines.length > 0 });
       return finished;
     },
   };

@@ -1,5 +1,7 @@
 import { createHoldfast, type WebOptions } from "@holdfast/node/routes";
 import { createTwin, type Twin } from "@holdfast/node/testing";
+import { IncomingMessage, ServerResponse } from "node:http";
+import { Socket } from "node:net";
 import { beforeEach, expect, test, vi } from "vitest";
 import logins from "../../../../testdata/plainhttp.json" with { type: "json" }; // as in the tests of other clients
 
@@ -110,4 +112,24 @@ test("a cache that makes its key from a function's arguments never confuses two 
   const [ada, bob] = ["ada", "bob"].map((token) => JSON.stringify(sessions.visit(visit(`__Host-holdfast=hfs_${token}`))));
   expect(ada).not.toBe(bob);
   expect(ada, "loggers serialize it, too").not.toContain("hfs_");
+});
+
+test.each<[sent: string, set: string, expected: string]>([
+  ["__Host-holdfast=hfs_a", "max-age=60", "max-age=60, private"],
+  ["theme=dark; old=hfs_a", "max-age=60", "max-age=60, private"],
+  ["__Host-holdfast-acting=hfs_a", "no-cache", "no-cache, private"],
+  ["__Host-holdfast=hfs_a", "Public, max-age=60", "Public, max-age=60"],
+  ["__Host-holdfast=hfs_a", "s-maxage=60", "s-maxage=60"],
+  ["__Host-holdfast=hfs_a", "no-store", "no-store"],
+  ["__Host-holdfast=; other=hfs_a", "max-age=60", "max-age=60"],
+  ["", "max-age=60", "max-age=60"],
+])("with the cookies %j, Cache-Control: %s becomes %s", async (cookie, set, expected) => {
+  const sessions = site({ formerName: "old" });
+  const { headers } = sessions.visit(visit(cookie)).finish(new Response("", { headers: { "Cache-Control": set } }));
+  expect(headers.get("Cache-Control")).toBe(expected);
+
+  const request = Object.assign(new IncomingMessage(new Socket()), { method: "GET", headers: { cookie } });
+  const response = new ServerResponse(request);
+  await expect(sessions.visit(request, { response }).accessToken()).rejects.toThrow();
+  expect(response.writeHead(200, { "Cache-Control": set }).getHeader("Cache-Control")).toBe(expected);
 });
