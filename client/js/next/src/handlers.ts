@@ -45,11 +45,34 @@ export function routeWrapper({ origins }: Application<any>): RouteWrapper {
     async (request, ...rest) => {
       try {
         origins.check(request.method, request.headers);
-        const response = changeable(await handler(request, ...rest));
+        const response = changeable(await respond(() => handler(request, ...rest), request));
         keepPrivate(response.headers, { setsCookies: true }); // Next.js adds the cookies later, so assume that there are some
         return response;
       } catch (error) {
         return failure(error);
       }
     };
+}
+
+/**
+ * Runs a handler, and turns what `redirect`, `notFound`, and the like throw into the response that Next.js would send.
+ * Next.js offers no other way to give that response a header.
+ */
+async function respond(handle: () => Response | Promise<Response>, request: Request): Promise<Response> {
+  try {
+    return await handle();
+  } catch (error) {
+    const digest = String((error as { digest?: unknown } | undefined)?.digest);
+    const [, Location, status] = /^NEXT_REDIRECT;\w+;(.+);(30\d);$/.exec(digest) ?? [];
+    if (Location) return new Response(null, { status: mayBeAction(request) ? 303 : Number(status), headers: { Location } });
+    const [, rejection] = /^NEXT_HTTP_ERROR_FALLBACK;(40\d)$/.exec(digest) ?? [];
+    if (rejection) return new Response(null, { status: Number(rejection) });
+    throw error;
+  }
+}
+
+/** Reports whether Next.js would redirect a request with 303, so that the browser doesn't send a form again. */
+function mayBeAction({ method, headers }: Request): boolean {
+  const isForm = /^(application\/x-www-form-urlencoded$|multipart\/form-data)/.test(headers.get("content-type") ?? "");
+  return method === "POST" && (isForm || headers.has("next-action"));
 }

@@ -1,6 +1,7 @@
 import { Holdfast } from "@holdfast/node";
 import { createTwin, type Twin } from "@holdfast/node/testing";
 import { createHoldfast, type NextOptions } from "@holdfast/next";
+import { notFound, permanentRedirect, redirect } from "next/navigation";
 import { beforeEach, expect, test } from "vitest";
 import { Browser } from "./browser.js";
 
@@ -177,4 +178,24 @@ test.for([
   const { withSession } = createHoldfast({ client: twin });
   const { headers } = await browser.fetch(withSession(() => new Response("", { headers: set ? { "Cache-Control": set } : {} })));
   expect([headers.get("Cache-Control"), headers.get("Vary")]).toEqual([`${sent}, no-cache="Set-Cookie"`, "Cookie"]);
+});
+
+const post = (type: string) => ({ method: "POST", headers: { "content-type": type } });
+
+test.for<[string, () => never, object, number, string | null]>([
+  ["redirect", () => redirect("/files;v=1?signature=a"), {}, 307, "/files;v=1?signature=a"],
+  ["permanentRedirect", () => permanentRedirect("/ada"), {}, 308, "/ada"],
+  ["redirect after a form", () => redirect("/ada"), post("application/x-www-form-urlencoded"), 303, "/ada"],
+  ["redirect after an upload", () => redirect("/ada"), post("multipart/form-data; boundary=a"), 303, "/ada"],
+  ["redirect after JSON", () => redirect("/ada"), post("application/json"), 307, "/ada"],
+  ["notFound", notFound, {}, 404, null],
+])("withSession keeps the response of %s private", async ([, handler, init, status, location]) => {
+  const response = await browser.fetch(createHoldfast({ client: twin }).withSession(handler), "", init);
+  expect([response.status, response.headers.get("Location")]).toEqual([status, location]);
+  expect(response.headers.get("Cache-Control")).toContain("private");
+});
+
+test("withSession passes on the other errors of Next.js", async () => {
+  const error = Object.assign(new Error("not static"), { digest: "DYNAMIC_SERVER_USAGE" });
+  await expect(browser.fetch(createHoldfast({ client: twin }).withSession(() => Promise.reject(error)))).rejects.toBe(error);
 });
