@@ -38,6 +38,9 @@ const turnInterval = 100;
 /** Matches the requests that wait their turn on a busy node. Logouts and rotations don't. */
 const saves = /^(PATCH \/api\/|PUT \/api\/items\/|POST \/api\/.*\/(create|increment)\/(\?|$))/;
 
+/** A node without a leader saves these requests for later, and no others. So their retries never wait for a turn. */
+const savedInOutage = "/api/backchannel-logout/";
+
 /** Matches the paths for which a healthy node may need seconds. Waiting for them is no reason for a warning. */
 const slowRoutes = /^\/api\/(sessions\/(invalidate-all|current\/access-token)|backchannel-logout|items\/[^/]+)\/(\?|$)/;
 
@@ -139,7 +142,7 @@ export class Transport {
         await pause(wait, request.signal);
         // A call that misses its turn in an outage keeps backing off. Otherwise all calls would return at once.
         wait = isBusySave ? turnInterval : Math.max(turnInterval, this.backoff(attempt + missed++));
-      } while (!(isBusySave ? this.nodes.takeTurn() : this.nodes.mayRetry()));
+      } while (!(isBusySave ? this.nodes.takeTurn() : request.path === savedInOutage || this.nodes.mayRetry()));
     }
   }
 

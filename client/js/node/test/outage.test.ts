@@ -108,6 +108,17 @@ describe.each(["a.invalid,b.invalid,c.invalid", "a.invalid"])("an outage of %s",
     expect(logouts).toBe(2);
   });
 
+  test("doesn't delay the retries of back-channel logouts, which a surviving node saves", async () => {
+    const app = new App(addresses);
+    app.read(300);
+    await pass(4000);
+    let logouts = 0;
+    app.nodes = (method) => (method === "POST" && logouts++, "dead");
+    for (let i = 0; i < 20; i++) app.holdfast.backchannelLogout(`token-${i}`).catch(() => {});
+    await pass(1000);
+    expect(logouts).toBeGreaterThanOrEqual(20 * 3);
+  });
+
   test("doesn't begin with a failure from long ago", async () => {
     const app = new App(addresses);
     app.read(1);
