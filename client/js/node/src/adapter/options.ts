@@ -47,9 +47,8 @@ export interface WebOptions<Data extends object = AnyData> extends HoldfastOptio
    */
   trustedProxies?: readonly string[] | undefined;
   /**
-   * Other origins whose pages may send writes with the visitor's cookie, such as ["https://app.example.com"]. With this
-   * option, even if it is empty, the functions of @holdfast/node/routes reject writes from all other origins. Without
-   * it, only the routes for @holdfast/react and `visit` do.
+   * Other origins whose pages may send writes with the visitor's cookie, such as ["https://app.example.com"]. Writes
+   * from all other origins get status 403.
    */
   trustedOrigins?: readonly string[] | undefined;
   /**

@@ -32,13 +32,14 @@ export type { Visit, VisitOptions };
 
 /**
  * The result of `createHoldfast`. The functions are those of @holdfast/next, with the request as the first parameter.
+ * They reject writes from origins that aren't in `trustedOrigins`.
  */
 export interface WebHoldfast<Data extends object = AnyData> {
   /** Handles all routes that @holdfast/react calls. Mount it at "/api/session", or at your own `basePath`. */
   handler: Handler;
   /**
-   * Returns the functions below for one request, for the middleware of frameworks such as SvelteKit and Hono. They reject
-   * writes from other origins. Pass the response through `finish`, which adds the headers.
+   * Returns the functions below for one request, for the middleware of frameworks such as SvelteKit and Hono.
+   * Pass the response through `finish`, which adds the headers.
    */
   visit(request: Request | IncomingMessage, options?: VisitOptions): Visit<Data>;
   /**
@@ -146,10 +147,8 @@ export function createHoldfast(options?: WebOptions): WebHoldfast;
 export function createHoldfast<Data extends object = AnyData>(options?: WebOptions<Data>): WebHoldfast<Data>;
 export function createHoldfast<Data extends object = AnyData>(options: WebOptions<Data> = {}): WebHoldfast<Data> {
   const application = new Application<Data>(options);
-  // An application without `trustedOrigins` may accept writes from other origins, such as a provider's form_post.
-  const checksOrigin = options.trustedOrigins !== undefined;
   const of = (request: Request | IncomingMessage, response?: ServerResponse | Headers): Visit<Data> =>
-    visitOf(application, request, { response, checksOrigin });
+    visitOf(application, request, { response });
   const require = (requirements: Requirements): Middleware => {
     checked(requirements);
     return async (request, response, next) => {
@@ -164,7 +163,7 @@ export function createHoldfast<Data extends object = AnyData>(options: WebOption
   };
   return {
     handler: allRoutes(application, browsersOf(application)),
-    visit: (request, how) => visitOf(application, request, { ...how, checksOrigin: true }),
+    visit: (request, how) => visitOf(application, request, how),
     auth: (request, how) => of(request).auth(how),
     signIn: (request, response, create) => of(request, response).signIn(create),
     signOut: (request, response, how) => of(request, response).signOut(how),

@@ -54,11 +54,11 @@ export interface VisitOptions {
   response?: ServerResponse | Headers | undefined;
 }
 
-/** Returns the session functions for a request. With `checksOrigin`, they reject writes from other origins. */
+/** Returns the session functions for a request. They reject writes from other origins. */
 export function visitOf<Data extends object>(
   application: Application<Data>,
   request: Request | IncomingMessage,
-  { address, httpError, response, checksOrigin }: VisitOptions & { checksOrigin: boolean },
+  { address, httpError, response }: VisitOptions = {},
 ): Visit<Data> {
   const cookies = new Headers();
   let isFinished = false;
@@ -66,9 +66,7 @@ export function visitOf<Data extends object>(
     try {
       const own = request.headers instanceof Headers ? cookies : undefined;
       const browser = browserOf(application, request, response ?? own, { address: tryTo(address), isAnswered: isFinished });
-      if (checksOrigin) {
-        browser.checkOrigin(request.method);
-      }
+      browser.checkOrigin(request.method);
       return await work(browser);
     } catch (error) {
       throw forFramework(error, httpError);

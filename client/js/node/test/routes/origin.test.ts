@@ -1,3 +1,7 @@
+import { createHoldfast } from "@holdfast/node/routes";
+import { createTwin } from "@holdfast/node/testing";
+import { IncomingMessage } from "node:http";
+import { Socket } from "node:net";
 import { expect, test } from "vitest";
 import { isCrossOrigin } from "../../src/adapter/origin.js";
 
@@ -20,4 +24,16 @@ test.each<[string, boolean, Record<string, string>]>([
   ["a page, but nobody knows where it was sent", true, { Origin: "https://undefined" }],
 ])("a write of %s: refused is %s", (_, refused, headers) => {
   expect(isCrossOrigin(new Headers(headers))).toBe(refused);
+});
+
+test("the functions reject another origin's write by default, until it's trusted or the route removes its headers", async () => {
+  const client = createTwin();
+  const headers: Record<string, string> = { host: "shop.example", origin: "https://id.example", "sec-fetch-site": "cross-site" };
+  const request = Object.assign(new IncomingMessage(new Socket()), { method: "POST", headers });
+  const logIn = (options = {}) => createHoldfast({ client, ...options }).signIn(request, new Headers(), { user_id: "ada" });
+  await expect(logIn()).rejects.toMatchObject({ status: 403, code: "cross_origin" });
+  expect(await logIn({ trustedOrigins: ["https://id.example"] })).toMatchObject({ user_id: "ada" });
+  delete headers["origin"];
+  delete headers["sec-fetch-site"];
+  expect(await logIn()).toMatchObject({ user_id: "ada" });
 });

@@ -32,7 +32,8 @@ export class Browser {
   ): Promise<Response> {
     const form = body instanceof URLSearchParams;
     const type = form ? "application/x-www-form-urlencoded" : "application/json";
-    const headers = { Cookie: this.cookie, "Content-Type": type, Origin: new URL(url).origin, ...more.headers };
+    const own: object = "Origin" in (more.headers ?? {}) ? {} : { Origin: new URL(url).origin, "Sec-Fetch-Site": "same-origin" };
+    const headers = { Cookie: this.cookie, "Content-Type": type, ...own, ...more.headers };
     const post = body && { method: "POST", body: form ? body : JSON.stringify(body) };
     const { method = post?.method } = more;
     const response = await site(new Request(url, { redirect: "manual", ...post, method, headers }));
