@@ -12,7 +12,7 @@ import type {
   WriteOptions,
 } from "./options.js";
 import { pastedId } from "./pasted.js";
-import { Scope, withQuery } from "./scope.js";
+import { requireIfPresent, Scope, withQuery } from "./scope.js";
 import { sessionById, tokenSession } from "./session.js";
 import type { Created, EventPage, Items, Login, SessionById, User, UserSession } from "./surface.js";
 import { SessionTokens, type TokenSource } from "./tokens/source.js";
@@ -141,20 +141,15 @@ export class Holdfast {
   /**
    * Streams new events of all sessions until `signal` aborts. If a node fails, the stream continues on another node.
    */
-  events({ userId, sessionId, type, ...options }: FollowOptions & EventFilter = {}): AsyncIterable<SessionEvent> {
+  events(filter: FollowOptions & EventFilter = {}): AsyncIterable<SessionEvent> {
+    const { userId, sessionId, type, ...options } = requireIfPresent(filter, "userId", "sessionId");
     const path = withQuery("/api/events/", { user_id: userId, session_id: sessionId && pastedId(sessionId), type });
     return follow(this.#service, path, options);
   }
 
   /** Returns past events of all sessions, oldest first. */
-  async history({
-    userId,
-    sessionId,
-    type,
-    limit,
-    after,
-    ...options
-  }: HistoryOptions & EventFilter = {}): Promise<EventPage> {
+  async history(filter: HistoryOptions & EventFilter = {}): Promise<EventPage> {
+    const { userId, sessionId, type, limit, after, ...options } = requireIfPresent(filter, "userId", "sessionId");
     const session_id = sessionId && pastedId(sessionId);
     const path = withQuery("/api/events/", { user_id: userId, session_id, type, limit, after });
     return (await this.#service.read(path, options)).json<EventPage>();

@@ -1,7 +1,7 @@
 import type { Answer } from "./answer.js";
 import { HoldfastError } from "./errors.js";
 import type { CallOptions } from "./options.js";
-import { address, agent, orNull, required, type Scope, withQuery } from "./scope.js";
+import { address, agent, orNull, required, requireIfPresent, type Scope, withQuery } from "./scope.js";
 import type { ItemLogin, Items, Value } from "./surface.js";
 import { wellFormed } from "./well-formed.js";
 import { subjectOf } from "./written.js";
@@ -55,7 +55,8 @@ export function itemsOf(scope: Scope, namespace: string): Items {
       const answer = await scope.write("POST", withQuery(`${at(key)}increment/`, query), options, { by }, headers);
       return answer.json<{ value: number }>().value;
     },
-    async keys({ owner, limit, cursor, ...options } = {}) {
+    async keys(filter = {}) {
+      const { owner, limit, cursor, ...options } = requireIfPresent(filter, "owner");
       return (await scope.read(withQuery(all, { owner, limit, cursor }), options)).json();
     },
     async deleteOwned(owner, options = {}) {

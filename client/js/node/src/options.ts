@@ -113,8 +113,10 @@ export interface RevokeAllOptions extends WriteOptions {
 
 /** Selects events. Without a filter, all events are returned. An undefined filter counts as none; null and "" throw. */
 export interface EventFilter {
-  userId?: string | undefined;
-  sessionId?: string | undefined;
+  /** Omit it for all users. `undefined` throws. */
+  userId?: string;
+  /** Omit it for all sessions. `undefined` throws. */
+  sessionId?: string;
   type?: EventType | undefined;
 }
 

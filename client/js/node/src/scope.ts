@@ -195,6 +195,12 @@ export function required(name: string, value: unknown): string {
   return text;
 }
 
+/** Throws if a filter has one of these names without a value, as with `session?.user_id` of a logged-out visitor. */
+export function requireIfPresent<Filter extends object>(filter: Filter, ...names: (keyof Filter & string)[]): Filter {
+  names.filter((name) => name in filter).forEach((name) => required(name, filter[name]));
+  return filter;
+}
+
 /** Appends the parameters that are not undefined to the path, as a query. Only the position in a list may be empty. */
 export function withQuery(path: string, query: Record<string, string | number | undefined>): string {
   const pairs = Object.entries(query).flatMap(([name, value]) => {

@@ -332,9 +332,10 @@ export function contract(open: () => Promise<Subject>): void {
       const none = missing as string;
       const user = holdfast.user(none);
       const calls: Promise<unknown>[] = [user.sessions(), user.update({ n: 1 }), user.revokeAll(), items.deleteOwned(none)];
-      if (missing !== undefined) {
-        // An undefined option is an omitted one.
-        calls.push(items.keys({ owner: none }), ...["userId", "sessionId", "type"].map((name) => holdfast.history({ [name]: none })));
+      calls.push(items.keys({ owner: none }));
+      for (const name of ["userId", "sessionId", ...(missing === undefined ? [] : ["type"])]) {
+        calls.push(holdfast.history({ [name]: none }));
+        expect(() => holdfast.events({ [name]: none })).toThrow("must be a string");
       }
       const codes = (all: Promise<unknown>[]) => Promise.all(all.map((call) => call.catch((error: HoldfastError) => error.code)));
       expect(await codes(calls)).toEqual(calls.map(() => "invalid_request"));
