@@ -78,7 +78,7 @@ export function createTokens<Data extends object = AnyData>(options: TokenOption
         const short = await issue(browser);
         // Remove the cookies of sessions that have ended, so that the page does not wait for their short token.
         const ended = short ? [] : [cookie.name, cookie.formerName];
-        if (!short || browser.token !== sent) ended.push(cookie.actingName);
+        if (!short || browser.token !== sent) ended.push(cookie.actingName, cookie.formerActingName);
         const changes = Object.fromEntries(ended.map((name) => [name, undefined]));
         const response = passOn(request, { ...changes, [cookie.tokenName]: short?.token });
         response.cookies.set(cookie.tokenName, short?.token ?? "", cookie.lasting(short?.expires_in ?? 0));

@@ -55,7 +55,7 @@ export class Browser<Data extends object = AnyData> {
     this.#isAnswered = arrival.isAnswered ?? false;
     [this.token, ...this.#others] = cookie.tokens(headers, cookies);
     this.token = this.#application.lateTokens.get(this.#request) ?? this.token;
-    const acting = cookies.get(cookie.actingName)?.value;
+    const acting = this.#get(cookie.actingName) || this.#get(cookie.formerActingName);
     if (acting) {
       [this.#acting, this.#own, this.token] = [true, this.token, acting];
     }
@@ -204,7 +204,7 @@ export class Browser<Data extends object = AnyData> {
     await Promise.all(this.#others.map((token) => this.#application.holdfast.session(token, this.context).revoke()));
     const { cookie } = this.#application;
     this.#application.lateTokens.delete(this.#request);
-    this.#forgetFormer();
+    this.#forgetFormer(cookie.formerName);
     this.#set(cookie.name, "", cookie.lasting(0));
     this.#set(cookie.indexName, "", cookie.lasting(0));
     this.#forgetShortToken();
@@ -264,11 +264,8 @@ export class Browser<Data extends object = AnyData> {
     const { cookie } = this.#application;
     const attributes = cookie.ofChoice(lifetime(session), session.remember);
     this.#use(token);
-    if (this.#acting) {
-      return this.#set(cookie.actingName, token, attributes);
-    }
-    this.#forgetFormer();
-    this.#set(cookie.name, token, attributes);
+    this.#forgetFormer(this.#acting ? cookie.formerActingName : cookie.formerName);
+    this.#set(this.#acting ? cookie.actingName : cookie.name, token, attributes);
   }
 
   /** Sets the token that the following calls use. Only this class may change it. */
@@ -285,6 +282,7 @@ export class Browser<Data extends object = AnyData> {
     this.#use(this.#own);
     const { cookie } = this.#application;
     try {
+      this.#forgetFormer(cookie.formerActingName);
       this.#set(cookie.actingName, "", cookie.lasting(0));
     } catch {
       // Next.js cannot set cookies while it renders a page. The cookie then stays until a later request or its expiry.
@@ -321,11 +319,14 @@ export class Browser<Data extends object = AnyData> {
     }
   }
 
-  #forgetFormer(): void {
-    const { formerName, formerGone } = this.#application.cookie;
-    if (formerName !== undefined && this.#cookies.get(formerName)?.value) {
-      formerGone.forEach((attributes) => this.#set(formerName, "", attributes));
+  #forgetFormer(name: string | undefined): void {
+    if (name && this.#get(name)) {
+      this.#application.cookie.formerGone.forEach((attributes) => this.#set(name, "", attributes));
     }
+  }
+
+  #get(name: string | undefined): string | undefined {
+    return name && this.#cookies.get(name)?.value;
   }
 
   #set(name: string, value: string, attributes: ConfiguredAttributes): void {

@@ -63,6 +63,7 @@ export class CookieSettings {
   /** The cookie with a short token, for applications that read it in an edge runtime. */
   readonly tokenName: string;
   readonly formerName: string | undefined;
+  readonly formerActingName: string | undefined;
   readonly #attributes: ConfiguredAttributes;
   readonly #maxAge: number;
 
@@ -76,6 +77,7 @@ export class CookieSettings {
     this.actingName = `${this.name}-acting`;
     this.tokenName = `${this.name}-token`;
     this.formerName = formerName === undefined ? undefined : named(formerName);
+    this.formerActingName = this.formerName && `${this.formerName}-acting`;
     this.#maxAge = maxAge;
     this.#attributes = {
       httpOnly: true,
@@ -134,7 +136,7 @@ export class CookieSettings {
 
   /** Reports whether a request has a cookie with a session's token, valid or not. */
   hasToken(headers: Headers): boolean {
-    const names = [this.name, this.formerName, this.actingName];
+    const names = [this.name, this.formerName, this.actingName, this.formerActingName];
     const pairs = headers.get("cookie")?.split(/; */) ?? [];
     return pairs.map((pair) => pair.split("=")).some(([name, value]) => value && names.includes(name));
   }

@@ -81,6 +81,24 @@ test("a login under the former name goes on, also while some processes know only
   expect(await auth(visit(both))).toBeNull();
 });
 
+test("an impersonation under the former name goes on, until a rotation moves it or a logout ends it", async () => {
+  const staff = await twin.create({ user_id: "staff" });
+  const { token } = await twin.session(staff.token).impersonate({ user_id: "ada", reason: "ticket 7" });
+  const sent = `old=${staff.token}; old-acting=${token}`;
+  const { auth, handler, signOut } = site({ name: "new", formerName: "old" }, { rotate: true });
+  const changes = (headers: Headers) => headers.getSetCookie().flatMap((line) => /^\w+(-acting)?=(hfs)?/.exec(line)?.[0] ?? []);
+  expect(await auth(visit(sent))).toMatchObject({ user_id: "ada" });
+
+  twin.advance(31_000);
+  const rotated = await handler(new Request(`${shop}/refresh`, { method: "POST", headers: { cookie: sent } }));
+  expect(changes(rotated.headers)).toEqual(["old-acting=", "new-acting=hfs"]);
+
+  const answer = new Headers();
+  await signOut(visit(sent), answer);
+  expect(changes(answer)).toEqual(["old-acting=", "new-acting="]);
+  expect(await auth(visit(sent))).toMatchObject({ user_id: "staff" });
+});
+
 test("a login goes on whose cookie got another domain or path, and so another token", async () => {
   for (const [cookie, newFirst] of [
     [{ name: "shop", domain: "shop.example" }, false],
