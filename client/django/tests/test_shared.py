@@ -166,6 +166,19 @@ class ImpersonationTests(SharedTestCase):
         self.cookies = f"holdfast={self.own.token}"
         self.assertIsNotNone(SessionService.get_session(cookies_set(self.run_view("POST", log_in))["holdfast"]))
 
+    def test_ending_the_sent_token_deletes_only_its_own_sessions_cookie(self) -> None:
+        def switch(request: HttpRequest) -> HttpResponse:
+            SessionService.step_up(request.META["HTTP_NEXT"], request=request)  # rotates even a young token
+            SessionService.invalidate_session(request.COOKIES["holdfast"], request=request)
+            return HttpResponse()
+
+        for is_other in (True, False):
+            with self.subTest(is_other=is_other):
+                sent = frontend_login(self.ada.pk).token
+                following = frontend_login(self.ada.pk).token if is_other else sent
+                request = RequestFactory().post("/", HTTP_COOKIE=f"holdfast={sent}", HTTP_NEXT=following)
+                self.assertEqual(bool(cookies_set(SessionMiddleware(switch)(request))["holdfast"]), is_other)
+
     def test_a_low_disk_logs_out_no_imported_user(self) -> None:
         self.cookies = "old=" + "im" * 16
         full = mock.patch("django_holdfast.imported.exchange", side_effect=HoldfastError("disk_low", status=507))
