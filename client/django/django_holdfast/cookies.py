@@ -45,12 +45,21 @@ def tokens(request: HttpRequest) -> List[str]:
 
 def acting_name() -> str:
     """Returns the name of the cookie in which the JavaScript packages keep an impersonation."""
-    return cookie_settings().name + "-acting"
+    return _acting_settings().name
+
+
+def _acting_settings() -> CookieSettings:
+    cookie = cookie_settings()
+    former_name = cookie.former_name and cookie.former_name + "-acting"
+    return cookie._replace(name=cookie.name + "-acting", former_name=former_name)
 
 
 def acting(request: HttpRequest) -> str:
     """Returns the token of an impersonation that the frontend has started, or ""."""
-    return request.COOKIES.get(acting_name(), "") if setting("SHARED_SESSIONS") else ""
+    if not setting("SHARED_SESSIONS"):
+        return ""
+    cookie = _acting_settings()
+    return request.COOKIES.get(cookie.name) or request.COOKIES.get(cookie.former_name, "")
 
 
 def warn_of_other_spelling(request: HttpRequest) -> None:
@@ -112,7 +121,7 @@ def write(request: HttpRequest, response: HttpResponse, token: str, seconds: int
     cookie = cookie_settings()
     if acting(request):
         if not token or cookies.session_id(token) == cookies.session_id(acting(request)):
-            cookie = cookie._replace(name=acting_name(), former_name=None)
+            cookie = _acting_settings()
         else:
             write(request, response, "", 0)  # deletes the impersonation's cookie
     secure = settings.SESSION_COOKIE_SECURE

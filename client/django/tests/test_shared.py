@@ -111,6 +111,13 @@ class ImpersonationTests(SharedTestCase):
         with configured(SHARED_SESSIONS=False):
             self.assertEqual(self.send("GET").data["user"], "ada")
 
+    def test_a_rename_keeps_the_impersonation_until_its_logout(self) -> None:
+        with configured(COOKIE={"NAME": "login", "FORMER_NAME": "holdfast"}):
+            self.assertEqual(self.send("POST").data["user"], "grace")
+            deleted = {name: each.value for name, each in self.send("POST", "/api/logout/").cookies.items()}
+        self.assertEqual(deleted, {"holdfast-acting": "", "login-acting": ""})
+        self.assertEqual([is_live(self.acting), is_live(self.own)], [False, True])
+
     def test_after_its_end_only_reads_fall_back(self) -> None:
         SessionService.invalidate_session(self.acting)
         for path, staff, rejected, status in (
