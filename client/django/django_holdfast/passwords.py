@@ -3,7 +3,8 @@
 For each session that this site creates, an item contains the result of ``user.get_session_auth_hash()``. This hash is
 not stored in the data of the session, because a browser may change the data. Sessions that other services have created
 have no such item, so they continue after a change of the password. A site with another ``SECRET_KEY`` would calculate
-another hash. Each item therefore begins with a hash that identifies its site, and other sites ignore the item.
+another hash. Each item therefore begins with a hash that identifies its key. Under any other key, a digest of the user's
+stored password decides instead, so that a second service with the same users still accepts the session.
 """
 
 import time
@@ -19,6 +20,7 @@ from .conf import get_holdfast, setting
 from .models import UserSession
 
 KEPT = 60  # seconds for which a process caches the password hash of a session
+_DIGEST = "digest:"  # begins a line that needs no SECRET_KEY
 _ACCEPTED = "accepted"  # follows the hashes if an authentication backend accepted the user
 
 
@@ -30,7 +32,7 @@ def remember(session: UserSession, user: Any, *, also: Tuple[str, ...] = ()) -> 
     """Stores the hash of the user's password for a session. ``also`` are earlier hashes that remain valid."""
     if hasattr(user, "get_session_auth_hash"):
         accepted = () if users.is_rejected(user) else (_ACCEPTED,)
-        hashes = dict.fromkeys((_site_hashes()[0], user.get_session_auth_hash(), *also, *accepted))
+        hashes = dict.fromkeys((_site_hashes()[0], *_password_hashes(session, user), *also, *accepted))
         lifetime = session.absolute_expires_at - session.created_at
         get_items().put(session.id, "\n".join(hashes).encode(), lifetime.total_seconds() + KEPT)
 
@@ -40,7 +42,7 @@ def change(session: UserSession, user: Any) -> None:
     requests may have read the user before the change.
     """
     stored = session.user  # as the database has it, because a frontend's session has no item with the previous hash
-    previous = (stored.get_session_auth_hash(),) if hasattr(stored, "get_session_auth_hash") else ()
+    previous = _password_hashes(session, stored) if hasattr(stored, "get_session_auth_hash") else ()
     remember(session, user, also=_read(session.id)[1:2] + previous)
 
 
@@ -65,6 +67,16 @@ def unchanged(session: UserSession) -> bool:
     return False
 
 
+def differs_under_other_key(session: UserSession) -> bool:
+    """Reports whether a session from another SECRET_KEY began with a password that its user doesn't have here."""
+
+    def differs(hashes: Tuple[str, ...]) -> bool:
+        has_digest = any(each.startswith(_DIGEST) for each in hashes)
+        return has_digest and hashes[0] not in _site_hashes() and not _matches(_digest(session, session.user), hashes)
+
+    return differs(_recent(session)) and differs(_read(session.id))  # another process may have changed the password
+
+
 def has_user_here(session: UserSession) -> bool:
     """Reports whether this site has created the session for a user in its database."""
     return bool(_own_hashes(session))
@@ -76,8 +88,22 @@ def was_accepted(session: UserSession) -> bool:
 
 
 def _own_hashes(session: UserSession) -> Tuple[str, ...]:
-    hashes = _cached(session.id, int(time.monotonic() / KEPT))
+    hashes = _recent(session)
     return hashes if hashes and hashes[0] in _site_hashes() else ()
+
+
+def _recent(session: UserSession) -> Tuple[str, ...]:
+    return _cached(session.id, int(time.monotonic() / KEPT))
+
+
+def _password_hashes(session: UserSession, user: Any) -> Tuple[str, ...]:
+    return user.get_session_auth_hash(), _digest(session, user)
+
+
+def _digest(session: UserSession, user: Any) -> str:
+    """Returns a digest of the stored password hash. It doesn't reveal that hash's salt, so nobody can test guesses."""
+    stored = getattr(user, "password", None) or ""
+    return _DIGEST + salted_hmac("django_holdfast.passwords", stored, secret=session.id, algorithm="sha256").hexdigest()
 
 
 def _site_hashes() -> List[str]:
