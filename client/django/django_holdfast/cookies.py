@@ -30,6 +30,8 @@ def cookie_settings() -> CookieSettings:
         raise ImproperlyConfigured(f"HOLDFAST: COOKIE has no setting {', '.join(sorted(unknown))}")
     secure = settings.SESSION_COOKIE_SECURE
     lower = {option.lower(): value for option, value in given.items()}
+    if settings.SESSION_EXPIRE_AT_BROWSER_CLOSE:
+        lower.setdefault("max_age", -1)
     cookie = CookieSettings(**{"name": cookies.default_name(secure), **lower})
     fault = cookies.fault(cookie, secure, "SESSION_COOKIE_SECURE is on")
     if fault:

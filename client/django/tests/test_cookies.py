@@ -64,6 +64,12 @@ class CookieTests(TestCase):
             cookie = APIClient().post("/api/login/").cookies["holdfast"]
         self.assertEqual((cookie["max-age"], cookie["expires"]), ("", ""))
 
+    @override_settings(SESSION_EXPIRE_AT_BROWSER_CLOSE=True)
+    def test_the_cookie_expires_at_browser_close_unless_the_site_or_user_chooses(self) -> None:
+        for cookie, remember, age in (({}, None, None), ({}, True, 60), ({"MAX_AGE": 0}, None, 60)):
+            with self.subTest(cookie, remember=remember), with_cookie(**cookie):
+                self.assertEqual(cookie_settings().age(60, remember), age)
+
     def test_of_two_tokens_of_one_session_the_later_one_counts(self):
         old = self.tokens[0]
         new = old.partition(".")[0] + ".new"
