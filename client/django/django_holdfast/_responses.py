@@ -13,7 +13,7 @@ from django.utils.cache import patch_vary_headers
 from . import browser, calls, cookies, guards, services
 from ._state import state_of
 from .client import HoldfastError
-from .client.cookies import NOT_CACHED, merged
+from .client.cookies import NOT_CACHED, merged, private
 from .models import UserSession
 
 logger = logging.getLogger("django_holdfast")
@@ -35,6 +35,8 @@ def finish(request: HttpRequest, response: HttpResponse) -> None:
         response["Cache-Control"] = merged([response.get("Cache-Control", "")], NOT_CACHED)
     if guards.has_used_token(request):
         patch_vary_headers(response, guards.TOKEN_HEADERS)
+        if browser.token_of(request)[0] or state_of(request).changes_cookie:  # other visitors may share their pages
+            response["Cache-Control"] = private([response.get("Cache-Control", "")])
 
 
 def _decide_key(request: HttpRequest, response: HttpResponse) -> None:

@@ -70,6 +70,19 @@ class CookieTests(TestCase):
             with self.subTest(cookie, remember=remember), with_cookie(**cookie):
                 self.assertEqual(cookie_settings().age(60, remember), age)
 
+    def test_only_a_response_that_depends_on_a_token_is_private(self) -> None:
+        cookie, header = {"HTTP_COOKIE": f"holdfast={self.tokens[0]}"}, {"HTTP_AUTHORIZATION": f"Session {self.tokens[0]}"}
+        for path, sent, is_private in (
+            ("/token/", cookie, True),
+            ("/api/me/", header, True),
+            ("/api/login/", {}, True),
+            ("/token/", {}, False),
+            ("/public/", cookie, False),
+            ("/async/public/", cookie, False),
+        ):
+            with self.subTest(path, sent=list(sent)):
+                self.assertEqual("private" in APIClient().get(path, **sent).get("Cache-Control", ""), is_private)
+
     def test_of_two_tokens_of_one_session_the_later_one_counts(self):
         old = self.tokens[0]
         new = old.partition(".")[0] + ".new"
