@@ -21,7 +21,8 @@ from django.db.models import signals
 
 from . import ending, passwords, services, users
 from .client import HoldfastError, NotFoundError
-from .conf import setting
+from .client.errors import is_outage
+from .conf import get_holdfast, setting
 
 logger = logging.getLogger("django_holdfast")
 
@@ -55,14 +56,30 @@ def _before_save(instance: Any, raw: bool, using: str, update_fields: Collection
     # set_password() sets _password, except for a hash upgrade. Every save clears it, even one that omits the password.
     if state.get("_password") is not None:
         state["_holdfast_new_password"] = True
-    has_new_password = "password" not in unsaved and state.pop("_holdfast_new_password", False)
+    has_new_password = "password" not in unsaved and state.get("_holdfast_new_password", False)
     is_inactive = "is_active" not in unsaved and not getattr(instance, "is_active", True)
     saves_id = _may_change_id(instance, update_fields)
     stored = _stored(instance, using) if has_new_password or is_inactive or saves_id else None
+    if has_new_password and not is_inactive:
+        _require_cluster(stored)
+    if has_new_password:
+        del state["_holdfast_new_password"]  # only now, so that a second save after an outage still locks out
     if has_new_password or is_inactive:
         state["_holdfast_lockout"] = stored, is_inactive
     if saves_id:
         state.setdefault("_holdfast_before", stored)  # another receiver may save again before _after_save runs
+
+
+def _require_cluster(user: Any) -> None:
+    """Raises in an outage. If a new password were saved then, nothing would ever end the frontend's sessions."""
+    if not users.has_id(user):
+        return
+    query = {"user_id": users.id_of(user), "limit": 1}
+    try:
+        get_holdfast().read(services.SESSIONS, {"Holdfast-Consistency": "strong"}, query=query)
+    except (HoldfastError, ImproperlyConfigured) as error:
+        if is_outage(error):  # the commit logs any other error
+            raise
 
 
 def _may_change_id(instance: Any, update_fields: Collection[str] | None) -> bool:

@@ -321,6 +321,29 @@ class LockoutTests(SharedTestCase):
             user.save()
         self.assertFalse(is_live(session))
 
+    def test_an_outage_fails_a_new_password_and_the_next_save_locks_out(self) -> None:
+        with mock.patch.object(get_holdfast().transport, "call", side_effect=UnavailableError("unavailable")):
+            new_user("grace", password="admiral")
+            with self.assertRaises(UnavailableError):
+                change_password(self.ada)
+        self.assertTrue(User.objects.get(pk=self.ada.pk).check_password("countess"))
+        with self.committed():
+            self.ada.save()
+        self.assertFalse(is_live(self.own))
+
+    def test_a_request_ends_the_session_of_an_inactive_user_but_not_of_a_missing_one(self) -> None:
+        session = SessionService.create_session(self.ada)
+        User.objects.update(is_active=False)
+        for name, result in (
+            ("users.find", {"return_value": None}),
+            ("services.end", {"side_effect": UnavailableError("unavailable")}),
+        ):
+            with self.subTest(name), mock.patch(f"django_holdfast.{name}", **result):
+                self.assertIsNone(SessionService.validate_session(session.token))
+                self.assertTrue(is_live(session))
+        self.assertIsNone(SessionService.validate_session(session.token))
+        self.assertFalse(is_live(session))
+
     def test_an_outage_logs_the_command(self) -> None:
         user = new_user("auth0|7")
         with configured(USER_ID_FIELD="username"):

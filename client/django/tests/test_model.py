@@ -219,7 +219,7 @@ class Case:
     def token_after(self, steps: Sequence[str]) -> Data:
         """Returns the token session that the manual promises for these steps."""
         token, is_new = self.before.token, False
-        has_login = self.site.is_active(self.before.django.user)
+        login = self.before.django.user if self.site.is_active(self.before.django.user) else None
         has_authenticated = self.config.view == "rest" and self.site.is_active(token.user)
         for step in steps:
             is_barred = self.is_barred(token)
@@ -232,9 +232,9 @@ class Case:
             elif step == "token_logout" or step in ("end_all", "end_others") and token.user == self.user:
                 token = Data()
             elif step == "logout" and not is_new:
-                is_djangos = not self.config.shared and (token.user or has_login)
+                is_djangos = (token.user or login) and not (self.config.shared and login and login != token.user)
                 token = Data() if is_barred or has_authenticated or is_djangos else token
-            has_login = step == "login" or has_login and step != "logout"
+            login = {"login": self.user, "logout": None}.get(step, login)
         return token
 
     def broken_rules(self) -> Iterator[str]:
@@ -325,8 +325,8 @@ KNOWN = [
     (KEEPS_TOKEN, lambda c: c.has_lost_token and "token_login" in c.begun and c.status == 503),
     # The same goes for an outage during the second of two key changes.
     (KEEPS_KEY, lambda c: c.has_lost_key and len(KEY_CHANGES & set(c.begun)) > 1 and c.status == 503),
-    # An outage doesn't fail a password change. The package logs that the user's sessions have survived. Django rejects
-    # them by their hash, but the frontend can't.
+    # An outage that begins during a password's save doesn't fail it. The package logs that the user's sessions have
+    # survived. Django rejects them by their hash, but the frontend can't.
     ("the frontend agrees with Django", lambda c: c.is_outage and c.has_new_password),
     # A rollback restores the old password, but the session has the new one's hash.
     (KEEPS_KEY, lambda c: c.has_lost_key and c.has_rolled_back and (c.ending == "403" or "login" in c.begun)),
