@@ -9,12 +9,16 @@ cluster can increment them. Other values are pickled, as in Django's own backend
 import json
 import pickle
 import re
+from contextlib import suppress
 from fnmatch import translate
 from typing import Any, Dict, Iterator, List, Optional, Tuple
 
 from asgiref.sync import sync_to_async
+from django.conf import settings
 from django.core.cache.backends.base import DEFAULT_TIMEOUT, BaseCache
-from django.core.exceptions import ImproperlyConfigured
+from django.core.exceptions import AppRegistryNotReady, ImproperlyConfigured
+from django.core.management.base import SystemCheckError
+from django.utils.module_loading import import_string
 
 from .client import HoldfastError, Items, VersionConflictError
 from .client.items import LONGEST
@@ -22,6 +26,31 @@ from .conf import get_holdfast, setting
 from .locks import Lock
 
 OWNER = "cache"  # the owner of all cached values, so that clear() can delete them atomically
+
+
+class _EngineError(ImproperlyConfigured, SystemCheckError):
+    """Django's own checks create each cache, so ``manage.py`` meets this error. It prints it without a traceback."""
+
+
+def check_engine() -> None:
+    """Rejects Django's cache engines on this cache. They put cookies into keys, and take an outage for a logout."""
+    engines = "django.contrib.sessions.backends.cache", "django.contrib.sessions.backends.cached_db"
+    backend = settings.CACHES.get(settings.SESSION_CACHE_ALIAS, {}).get("BACKEND", "")
+    if settings.SESSION_ENGINE == "django_holdfast.shadow":  # sites leave those engines through shadow mode
+        return
+    if _comes_from(backend, __name__) and _comes_from(settings.SESSION_ENGINE + ".SessionStore", *engines):
+        raise _EngineError(
+            f"on HoldfastCache, {settings.SESSION_ENGINE} would put session cookies into Holdfast's logs and backups "
+            "(holdfast.E002): from cached_db, switch SESSION_ENGINE to django.contrib.sessions.backends.db; from "
+            'cache, follow "From Django\'s sessions" in docs/migration.md. Both keep users logged in.'
+        )
+
+
+def _comes_from(path: str, *modules: str) -> bool:
+    """Reports whether the class with this dotted path, or one of its bases, is defined in one of the modules."""
+    with suppress(ImportError, AttributeError, AppRegistryNotReady):
+        return any(each.__module__ in modules for each in import_string(path).__mro__)
+    return False
 
 
 class HoldfastCache(BaseCache):
@@ -32,6 +61,7 @@ class HoldfastCache(BaseCache):
     """
 
     def __init__(self, location: str, params: Dict[str, Any]) -> None:
+        check_engine()  # here, because those engines swallow the errors of get()
         super().__init__(params)
         self._location = location or "default"
 

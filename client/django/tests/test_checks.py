@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
+import sys
+from contextlib import nullcontext
+from types import ModuleType
 from typing import Any
 
 from django.conf import settings
+from django.contrib.sessions.backends.cache import SessionStore as CacheStore
 from django.contrib.sessions.middleware import SessionMiddleware
 from django.core.exceptions import ImproperlyConfigured
 from django.http import HttpRequest
 from django.test import SimpleTestCase, override_settings
 from django_holdfast import middleware
 from django_holdfast.apps import check_settings
+from django_holdfast.cache import HoldfastCache
 from django_holdfast.sessions import SessionStore
 
 DATABASE = "django.contrib.sessions.backends.db"
@@ -90,6 +95,34 @@ class CheckTests(SimpleTestCase):
         shadowing = {**settings.HOLDFAST, "SHADOW": [DATABASE, "django_holdfast.sessions"]}
         self.assertIn("SHADOW has no effect", warnings(HOLDFAST=shadowing))
         self.assertEqual(warnings(HOLDFAST=shadowing, SESSION_ENGINE="django_holdfast.shadow"), "")
+
+
+class OwnCache(HoldfastCache):
+    pass
+
+
+class CacheEngineTests(SimpleTestCase):
+    def test_only_djangos_cache_engines_on_our_cache_are_refused(self) -> None:
+        cache, local = "django.contrib.sessions.backends.cache", "django.core.cache.backends.locmem.LocMemCache"
+        ours = "django_holdfast.cache.HoldfastCache"
+        sys.modules["own_engine"] = ModuleType("own_engine")
+        sys.modules["own_engine"].SessionStore = type("SessionStore", (CacheStore,), {})
+        self.addCleanup(sys.modules.pop, "own_engine")
+        for engine, backend, fails in (
+            (cache, ours, True),
+            (cache + "d_db", ours, True),
+            (cache, f"{__name__}.OwnCache", True),
+            ("own_engine", ours, True),
+            (cache, local, False),
+            (DATABASE, ours, False),
+            ("django_holdfast.shadow", ours, False),
+        ):
+            caches = {"default": {"BACKEND": local}, "sessions": {"BACKEND": backend}}
+            changed = override_settings(SESSION_ENGINE=engine, SESSION_CACHE_ALIAS="sessions", CACHES=caches)
+            with self.subTest(engine, backend=backend), changed:
+                self.assertEqual(errors(), ["holdfast.E002"] if fails else [])
+                with self.assertRaisesRegex(ImproperlyConfigured, "E002") if fails else nullcontext():
+                    HoldfastCache("shop", {})
 
 
 class TenantTableTests(SimpleTestCase):

@@ -545,7 +545,7 @@ class RestTests(TestCase):
         self.client.post("/logout/")
         self.assertFalse(is_live(guest))
 
-    @override_settings(SESSION_ENGINE="django.contrib.sessions.backends.cache")
+    @override_settings(SESSION_ENGINE="django.contrib.sessions.backends.db")
     def test_djangos_logout_ends_its_own_login_in_an_outage(self) -> None:
         for is_shared, status in ((False, 503), (True, 302)):
             with self.subTest(is_shared=is_shared), configured(SHARED_SESSIONS=is_shared):
