@@ -20,7 +20,8 @@ from django.utils.functional import SimpleLazyObject
 from rest_framework.serializers import ModelSerializer
 from rest_framework.test import APIClient
 
-from django_holdfast.client import HoldfastError, UnavailableError, VersionConflictError
+from django_holdfast import passwords
+from django_holdfast.client import HoldfastError, SessionInvalidError, UnavailableError, VersionConflictError
 from django_holdfast.client.node import Answer
 from django_holdfast.conf import get_holdfast
 from django_holdfast.middleware import SessionMiddleware
@@ -110,6 +111,19 @@ class ServiceTests(TestCase):
         self.assertTrue(SessionService.invalidate_session(own))
         self.assertFalse(SessionService.invalidate_session(own.id))
 
+    def test_keep_takes_a_token_and_rejects_what_it_cannot_keep(self) -> None:
+        other, ended = SessionService.create_session(self.ada), SessionService.create_session(self.ada)
+        SessionService.invalidate_session(ended)
+        for keep in (other.id, SessionService.get_session(other.id), True, [other], ended.token):
+            with self.subTest(keep), self.assertRaises(SessionInvalidError if keep == ended.token else TypeError):
+                SessionService.invalidate_all_sessions(self.ada, keep=keep)
+        self.assertEqual(SessionService.invalidate_all_sessions(self.ada, keep=other.token), 1)
+        self.assertTrue(is_live(other))
+        for keep in (False, ""):
+            session = SessionService.create_session(self.ada)
+            SessionService.invalidate_all_sessions(self.ada, keep=keep)
+            self.assertFalse(is_live(session))
+
     def test_sessions_end_when_the_password_changes_but_for_the_one_that_has_changed_it(self):
         here, other = SessionService.create_session(self.ada), SessionService.create_session(str(self.ada.pk))
         self.assertEqual(SessionService.validate_session(other.token), other)
@@ -156,6 +170,23 @@ class ServiceTests(TestCase):
             other = SessionService.create_session(self.ada)
         self.assertEqual(SessionService.validate_session(other.token), other)
 
+    def test_another_secret_key_rejects_a_session_with_another_password_without_ending_it(self) -> None:
+        kept, without_digest = SessionService.create_session(self.ada), SessionService.create_session(self.ada)
+        lines = passwords.get_items().get(without_digest.id).value.split(b"\n")
+        passwords.get_items().put(without_digest.id, b"\n".join(each for each in lines if b"digest:" not in each), 60)
+
+        def accepted() -> list:
+            with override_settings(SECRET_KEY="a new key"):
+                sessions = self.session, kept, without_digest
+                return [SessionService.validate_session(each.token) is not None for each in sessions]
+
+        self.ada.set_password("another one")
+        SessionService.update_session_auth_hash(kept, self.ada)
+        self.assertEqual(accepted(), [True, True, True])
+        self.ada.save()
+        self.assertEqual(accepted(), [False, True, True])
+        self.assertTrue(is_live(self.session))
+
     def test_a_login_is_signalled(self):
         self.ada.refresh_from_db()
         self.assertLess(timezone.now() - self.ada.last_login, timedelta(minutes=5))
@@ -194,7 +225,9 @@ class ServiceTests(TestCase):
         self.assertGreater(SessionService.get_statistics()["created"], 0)
 
     def test_a_missing_id_selects_no_events(self):
-        self.assertEqual(SessionService.get_session_events(""), [])
+        for missing in ({"user": ""}, {"user": None}, {"session_id": None}):
+            self.assertEqual(SessionService.get_session_events(**missing), [])
+        self.assertTrue(SessionService.get_session_events())
         with self.assertRaises(HoldfastError):
             SessionService.get_session_events(session_id="")
 
@@ -523,12 +556,21 @@ class RestTests(TestCase):
             ("/api/djangos-logout/", False, True),
             ("/api/djangos-logout/", True, True),
             ("/logout/", False, True),
-            ("/logout/", True, False),  # leaving the admin site doesn't log staff out of the frontend
+            ("/logout/", True, True),
         ):
             with self.subTest(path, is_shared=is_shared), configured(SHARED_SESSIONS=is_shared):
                 session = SessionService.create_session(self.ada)
                 response = self.client.post(path, HTTP_COOKIE=f"holdfast={session.token}")
                 self.assertEqual((is_live(session), cookies_set(response)), (not ends, {"holdfast": ""} if ends else {}))
+
+    def test_djangos_logout_spares_another_users_shared_session(self) -> None:
+        for user, ends in ((self.ada, True), (new_user("staff"), False)):
+            with self.subTest(user), configured(SHARED_SESSIONS=True):
+                session = frontend_login(self.ada.pk)
+                self.client.force_login(user)
+                self.client.cookies["holdfast"] = session.token
+                self.client.post("/logout/")
+                self.assertEqual(is_live(session), not ends)
 
     def test_djangos_logout_spares_a_session_that_its_request_has_created(self) -> None:
         request = self.client.get("/").wsgi_request
@@ -547,7 +589,7 @@ class RestTests(TestCase):
 
     @override_settings(SESSION_ENGINE="django.contrib.sessions.backends.db")
     def test_djangos_logout_ends_its_own_login_in_an_outage(self) -> None:
-        for is_shared, status in ((False, 503), (True, 302)):
+        for is_shared, status in ((False, 503), (True, 503)):
             with self.subTest(is_shared=is_shared), configured(SHARED_SESSIONS=is_shared):
                 self.client.force_login(self.ada)
                 self.client.cookies["holdfast"] = frontend_login(self.ada.pk).token
