@@ -16,6 +16,7 @@ from django.test import SimpleTestCase, override_settings
 from django_holdfast import middleware
 from django_holdfast.apps import check_settings
 from django_holdfast.cache import HoldfastCache
+from django_holdfast.services import SessionService
 from django_holdfast.sessions import SessionStore
 
 DATABASE = "django.contrib.sessions.backends.db"
@@ -140,8 +141,9 @@ class TenantTableTests(SimpleTestCase):
             with self.subTest(changes):
                 self.assertEqual(errors(**changes), ["holdfast.E001"] if fails else [])
 
-    def test_the_engine_refuses_without_the_check(self) -> None:
+    def test_sessions_refuse_without_the_check(self) -> None:
         with override_settings(TENANT_APPS=["django.contrib.auth"]):
-            self.assertRaisesRegex(ImproperlyConfigured, "its own user table", SessionStore)
+            for use in (SessionStore, SessionService.create_session, lambda: SessionService.validate_session("hfs_")):
+                self.assertRaisesRegex(ImproperlyConfigured, "its own user table", use)
         with override_settings(TENANT_APPS=["orders"]):
             SessionStore()
