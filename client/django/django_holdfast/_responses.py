@@ -45,6 +45,8 @@ def _decide_key(request: HttpRequest, response: HttpResponse) -> None:
     has_failed = response.status_code >= 500 or response.status_code == HTTPStatus.CONFLICT  # the session limit
     if getattr(session, "_ended_with_old_id", False):
         response.cookies.pop(settings.SESSION_COOKIE_NAME, None)  # a deletion could undo a concurrent login
+    elif state_of(request).hidden_key and request.session.is_empty():
+        response.cookies.pop(settings.SESSION_COOKIE_NAME, None)  # its owner may just have logged in
     elif has_failed and getattr(session, "_has_only_moved", False):
         _send_key(request, response)
 

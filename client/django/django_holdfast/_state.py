@@ -17,6 +17,10 @@ class RequestState:
     arrived: float | None = None  # when the middleware saw the request, by ``time.monotonic``; None without it
     outage: HoldfastError | None = None  # raised by another middleware
 
+    # Django's own session.
+    hidden_key: str | None = None  # of a stored session that the request doesn't get, because it's another user's
+    is_saving: bool = False  # whether the view has returned, and the middleware saves the session
+
     # The token that the request has sent.
     found: tuple[UserSession | None, Exception | None] | None = None  # read early for an asynchronous view
     has_used_token: bool = False  # whether caches must not share the response

@@ -66,10 +66,13 @@ def session_of(request):
 
 def give(request, session):
     """Sets the cookie of a session in the response."""
+    from . import _owner  # imports this module
+
     state = state_of(request)
     plain(request).user_session = session
     if session is None or session.id != state.lent_id:
         state.changes_cookie, state.cookie = True, session
+    _owner.follow(plain(request))
 
 
 def lend(request: HttpRequest, session: Any) -> None:

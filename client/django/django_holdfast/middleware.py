@@ -17,7 +17,7 @@ from django.dispatch import receiver
 from django.http import HttpRequest, HttpResponse
 from django.utils.cache import patch_vary_headers
 
-from . import _responses, browser, ending
+from . import _owner, _responses, browser, ending
 from ._state import state_of
 from .client import HoldfastError, ImpersonatedError, SessionInvalidError, reports
 from .client.errors import is_outage, is_rejection
@@ -120,6 +120,7 @@ class SessionMiddleware(middleware.SessionMiddleware):
         reports.other_secrets.set((in_header, *(request.COOKIES.get(name, "") for name in names)))
         state_of(request).arrived = time.monotonic()
         request.session.may_fail_to_save = True
+        _owner.watch(request)
 
     def process_view(self, request: HttpRequest, view: Callable[..., Any], *_: Any) -> None:
         state = state_of(request)
@@ -149,6 +150,9 @@ class SessionMiddleware(middleware.SessionMiddleware):
         # of an outage or because the session has ended, ignore the error. If another request has changed the session's
         # key, set no cookie. An error response still gets a rotated token, because the old token no longer works.
         was_used = getattr(getattr(request, "session", None), "accessed", False)  # the save sets it too
+        state_of(request).is_saving = True
+        if response.status_code < 500:
+            _owner.note(request)
         try:
             outage = state_of(request).outage
             response = unavailable(outage) if outage else super().process_response(request, response)

@@ -1,7 +1,9 @@
 """Sends random requests from three browsers and two users, and checks every browser after each request.
 
 Django's own database sessions are the oracle for ``request.session``, and ``token_after`` is the oracle for token
-sessions. Requests never overlap: client/conformance/frameworks/differential tests that.
+sessions. Stock Django has no token, so while ``request.session`` passes from a token's user to anyone else, only its
+login is compared, and ``Site.look`` checks who sees its notes. Requests never overlap:
+client/conformance/frameworks/differential tests that.
 
 Each seed is six requests. `make django-model SEED=150` runs 2,000 more seeds, and SEEDS=1 repeats one.
 """
@@ -13,6 +15,7 @@ import os
 import random
 from contextlib import ExitStack, closing, contextmanager, suppress
 from functools import lru_cache
+from importlib import import_module
 from itertools import chain, count
 from typing import Any, Dict, Iterator, NamedTuple, Sequence, Union
 from unittest import mock
@@ -24,6 +27,7 @@ from django.db import connection
 from django.http import HttpResponse
 from django.test import AsyncClient, Client, TransactionTestCase, override_settings, tag
 from django.utils.http import urlencode
+from django_holdfast._owner import OWNER
 from django_holdfast.client import SessionLimitError, UnavailableError
 from django_holdfast.conf import get_holdfast
 from django_holdfast.services import SessionService
@@ -75,6 +79,7 @@ class Site(ExitStack):
         self.config = config
         self.users = {name: new_user(f"{name}{next(ids)}") for name in ("ada", "bob")}
         self.names = {str(user.pk): name for name, user in self.users.items()}
+        self.readers: dict[str, str | None] = {}  # for each note, the token's user who has seen it without a login
         package = "django.contrib.sessions" if config.engine == "stock" else "django_holdfast"
         changes = {
             "MIDDLEWARE": [f"{package}.middleware.SessionMiddleware", *settings.MIDDLEWARE[1:]],
@@ -109,7 +114,17 @@ class Site(ExitStack):
         seen = Seen(Data(self.names.get(user_id), tuple(notes)), self.in_frontend(cookies))
         active = [each.user if self.is_active(each.user) else None for each in seen]
         assert [self.names.get(each) for each in accepted] == active, "only active users are accepted"
+        for note in notes:
+            reader = self.readers.pop(note, None)
+            if not user_id:
+                assert reader in (None, active[1]), "request.session doesn't pass to the next user"
+                self.readers[note] = active[1]
         return seen
+
+    def owner(self, cookies: Cookies) -> str | None:
+        """Returns the token's user whom a browser's stored session belongs to."""
+        stored = import_module(settings.SESSION_ENGINE).SessionStore(cookies.get("sessionid"))
+        return self.names[stored[OWNER][0]] if OWNER in stored else None
 
     def in_frontend(self, cookies: Cookies) -> Data:
         session = SessionService.get_session(cookies.get("holdfast"))
@@ -169,7 +184,7 @@ class Case:
         self.user, self.steps, self.ending, self.note = user, steps, ending, note
         self.sent, self.cookies = dict(cookies), cookies
         account = site.users[user]
-        password = account.password
+        password, owner = account.password, site.owner(cookies)
         with trouble(ending, account):
             self.status = site.run(cookies, user, steps, ending, note)
         self.begun, self.done, self.rotated = trace.begun, trace.done, trace.token
@@ -179,6 +194,13 @@ class Case:
         self.is_outage = isinstance(ending, int)
         self.has_failed_in_outage = self.is_outage and self.status != 200
         self.after = site.look(cookies)
+        token_users = {self.token_after(self.begun[:n]).user for n in range(len(self.begun) + 1)}
+        is_owners = token_users == {owner} == {self.after.token.user} and site.is_active(owner)
+        self.may_hide = owner is not None and not is_owners and before.django.user is None
+
+    def is_like(self, django: Data) -> bool:
+        """Reports whether ``request.session`` has ended up as expected."""
+        return self.after.django.user == django.user if self.may_hide else self.after.django == django
 
     @property
     def has_lost_key(self) -> bool:
@@ -256,7 +278,7 @@ class Case:
         status, django = self.django_after(self.steps)
         has_lost_write = status != 200 and bool({"write", "login"} & set(self.steps))
         has_lost_write |= status != 200 and "nested_write" in self.steps and bool(self.before.django.notes)
-        if self.after.django != django or has_lost_write:
+        if not self.is_like(django) or has_lost_write:
             yield "request.session is as in Django"
         if self.after.token != self.token_after(self.steps):
             yield "the token session is as in the manual"
@@ -270,7 +292,7 @@ class Case:
         endings = ["200", "403" if self.ending == "403" else "500"]
         in_django = (self.django_after(part, ending)[1] for part in parts for ending in endings)
         has_old_hash = self.has_new_password and self.before.django.user == self.user
-        if self.after.django not in chain([self.before.django], [Data()] * has_old_hash, in_django):
+        if not any(map(self.is_like, chain([self.before.django], [Data()] * has_old_hash, in_django))):
             yield "a failure keeps request.session"
         if self.status >= 500 and self.replaces_barred_token():
             # After a 5xx, the browser still has the inactive user's token. The view may have revoked that token.
@@ -362,6 +384,8 @@ class Browsers:
         for other in {0, 1, 2} - {browser}:
             before, shown = self.seen[other], self.site.in_frontend(self.cookies[other])
             self.seen[other] = after = self.site.look(self.cookies[other])
+            if before.token.user and not after.token.user and not before.django.user:
+                before = before._replace(django=Data())
             if any(new not in case.allowed_elsewhere(old) for old, new in zip(before, after)):
                 broken.append("other browsers are logged out only on request")
             if case.config.shared and shown != after.token and not case.has_failed_in_outage:
@@ -381,12 +405,17 @@ class Browsers:
             SessionService.invalidate_session(cookies.pop("holdfast", None))
             if self.site.is_active(user):
                 cookies["holdfast"], token = frontend_login(self.site.users[user].pk).token, Data(user)
-            self.seen[browser] = self.seen[browser]._replace(token=token)
+            self.seen[browser] = self.with_notes(self.seen[browser]._replace(token=token), cookies)
+
+    def with_notes(self, seen: Seen, cookies: Cookies) -> Seen:
+        """Updates the notes of a session without a login, which come and go with the token's user."""
+        return seen if seen.django.user else seen._replace(django=self.site.look(cookies).django)
 
     def toggle_active(self, user: str) -> None:
         self.site.set_active(user, not self.site.is_active(user))
         if self.site.config.shared:
             self.seen = [each._replace(token=Data()) if each.token.user == user else each for each in self.seen]
+        self.seen = list(map(self.with_notes, self.seen, self.cookies))
         assert [self.site.look(each) for each in self.cookies] == self.seen, "a deactivation ends only shared sessions"
 
     def end_strays(self) -> int:

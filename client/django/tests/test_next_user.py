@@ -1,0 +1,134 @@
+"""Tests that ``request.session`` doesn't pass from a token session's user to the browser's next user."""
+
+from __future__ import annotations
+
+import pickle
+from importlib import import_module
+from typing import Any, Callable
+from unittest import mock, skipUnless
+
+from asgiref.sync import async_to_sync
+from django.conf import settings
+from django.contrib.auth import logout
+from django.contrib.sessions.backends.base import SessionBase
+from django.http import HttpRequest, HttpResponse
+from django.test import RequestFactory, TestCase, override_settings
+from django_holdfast.client import UnavailableError
+from django_holdfast.middleware import SessionMiddleware
+from django_holdfast.services import SessionService
+
+from .runner import new_user
+from .test_shared import configured, frontend_login
+
+
+def read(request: HttpRequest) -> str | None:
+    return request.session.get("address")
+
+
+def write(request: HttpRequest) -> None:
+    request.session["address"] = "1 Ada Lane"
+
+
+class OwnerTests(TestCase):
+    def setUp(self) -> None:
+        self.ada, self.bob = new_user("ada"), new_user("bob")
+        self.token = frontend_login(self.ada.pk).token
+        self.cookies = {"holdfast": self.token}
+        self.send(write)
+
+    def send(self, action: Callable[[HttpRequest], Any], **headers: str) -> Any:
+        """Runs a view for the browser, and returns what the view has returned."""
+        results = []
+        request = RequestFactory().get("/", **headers)
+        request.COOKIES = dict(self.cookies)
+        response = SessionMiddleware(lambda request: results.append(action(request)) or HttpResponse())(request)
+        self.assertEqual(response.status_code, 200)
+        self.cookies.update({name: each.value for name, each in response.cookies.items()})
+        return results[0]
+
+    def test_only_the_owner_sees_the_data(self) -> None:
+        for token in ("", frontend_login(self.bob.pk).token, SessionService.create_session().token):
+            for always in (False, True):
+                with self.subTest(token, always=always), override_settings(SESSION_SAVE_EVERY_REQUEST=always):
+                    self.cookies["holdfast"] = token
+                    self.send(lambda request: None)
+                    self.assertIsNone(self.send(read))
+                    self.cookies["holdfast"] = self.token
+                    self.assertTrue(self.send(read))
+
+    @skipUnless(hasattr(SessionBase, "aget"), "needs Django 5.1")
+    def test_a_coroutine_sees_the_same(self) -> None:
+        for token, is_seen in ((self.token, True), ("", False)):
+            self.cookies["holdfast"] = token
+            self.assertEqual(bool(self.send(lambda request: async_to_sync(request.session.aget)("address"))), is_seen)
+
+    def test_a_login_hides_a_loaded_session_only_from_another_user(self) -> None:
+        def log_in(request: HttpRequest, user: Any) -> str | None:
+            read(request)
+            SessionService.create_session(user, request=request)
+            return read(request)
+
+        self.assertTrue(self.send(lambda request: log_in(request, self.ada)))
+        self.assertIsNone(self.send(lambda request: log_in(request, self.bob)))
+
+    def test_the_next_user_can_store_their_own_data(self) -> None:
+        SessionService.invalidate_session(self.token)
+        self.send(lambda request: request.session.update({"state": 1}))
+        self.cookies["holdfast"] = frontend_login(self.bob.pk).token
+        self.assertEqual(self.send(lambda request: (read(request), request.session["state"])), (None, 1))
+
+    def test_djangos_logout_deletes_a_hidden_session(self) -> None:
+        self.send(lambda request: (read(request), logout(request)))
+        self.assertEqual(self.cookies, {"holdfast": "", "sessionid": ""})
+
+    def test_a_read_makes_a_guests_data_the_users(self) -> None:
+        self.cookies = {}
+        self.send(write)
+        self.cookies["holdfast"] = self.token
+        with mock.patch("django_holdfast.services.read", side_effect=UnavailableError("unreachable")):
+            self.assertTrue(self.send(read))
+        self.assertTrue(self.send(read))
+        self.cookies["holdfast"] = ""
+        self.assertIsNone(self.send(read))
+
+    def test_a_missing_token_proves_nothing_if_its_cookie_is_narrower(self) -> None:
+        self.cookies["holdfast"] = ""
+        for cookie, djangos in (
+            ({"SAMESITE": "Strict"}, {}),
+            ({"PATH": "/api"}, {}),
+            ({}, {"SESSION_COOKIE_DOMAIN": "example.com"}),
+            ({}, {"SESSION_COOKIE_SAMESITE": "None"}),
+            ({}, {"SESSION_COOKIE_SAMESITE": False}),
+        ):
+            with self.subTest(cookie, **djangos), configured(COOKIE=cookie), override_settings(**djangos):
+                self.assertTrue(self.send(read))
+
+    def test_a_missing_token_proves_nothing_if_it_came_in_a_header(self) -> None:
+        self.cookies = {}
+        self.send(write, HTTP_AUTHORIZATION=f"Session {self.token}")
+        self.assertTrue(self.send(read))
+        self.assertIsNone(self.send(read, HTTP_AUTHORIZATION=f"Session {frontend_login(self.bob.pk).token}"))
+
+    def test_the_session_can_be_pickled(self) -> None:
+        self.assertTrue(pickle.loads(self.send(lambda request: pickle.dumps(request.session)))["address"])
+
+
+@override_settings(SESSION_ENGINE="django.contrib.sessions.backends.db")
+class DatabaseOwnerTests(OwnerTests):
+    def test_noting_the_owner_keeps_a_concurrent_change(self) -> None:
+        def read_slowly(request: HttpRequest) -> None:
+            read(request)
+            other = import_module(settings.SESSION_ENGINE).SessionStore(request.session.session_key)
+            other["cart"] = 1
+            other.save()
+
+        self.cookies = {}
+        self.send(write)
+        self.cookies["holdfast"] = self.token
+        self.send(read_slowly)
+        self.assertEqual(self.send(lambda request: request.session.get("cart")), 1)
+
+
+@override_settings(SESSION_ENGINE="django.contrib.sessions.backends.signed_cookies")
+class CookieOwnerTests(OwnerTests):
+    pass
