@@ -3,14 +3,15 @@
     CACHES = {"default": {"BACKEND": "django_holdfast.cache.HoldfastCache", "LOCATION": "shop"}}
 
 ``LOCATION`` is the name of the cache. Sites with the same name share it. Integers are stored as text, so that the
-cluster can increment them. Other values are pickled, as in Django's own backends. A value may have up to 512 KiB.
+cluster can increment them. Other values are pickled, as in Django's own backends. A value over 512 KiB isn't cached.
 """
 
 import json
+import logging
 import pickle
 import re
 from contextlib import suppress
-from fnmatch import translate
+from hashlib import sha256
 from typing import Any, Dict, Iterator, List, Optional, Tuple
 
 from asgiref.sync import sync_to_async
@@ -20,12 +21,22 @@ from django.core.exceptions import AppRegistryNotReady, ImproperlyConfigured
 from django.core.management.base import SystemCheckError
 from django.utils.module_loading import import_string
 
-from .client import HoldfastError, Items, VersionConflictError
-from .client.items import LONGEST
+from . import _patterns
+from .client import HoldfastError, Item, Items, VersionConflictError
+from .client.items import LONGEST, whole
 from .conf import get_holdfast, setting
 from .locks import Lock
 
 OWNER = "cache"  # the owner of all cached values, so that clear() can delete them atomically
+_LOCK = ":lock"  # follows the key of a lock. Its item is empty, which tells it from a value under such a key.
+_LONGEST_KEY = 512  # the nodes' limit in bytes
+_KEPT = 200  # bytes that remain at each end of a longer key
+
+# Nodes reject control characters in a key, so characters for private use stand in for them.
+_STAND_INS = {code: 0x10FF00 + code for code in (*range(0x20), *range(0x7F, 0xA0))}
+_CONTROLS = {stand_in: code for code, stand_in in _STAND_INS.items()}
+
+logger = logging.getLogger("django_holdfast")
 
 
 class _EngineError(ImproperlyConfigured, SystemCheckError):
@@ -81,18 +92,30 @@ class HoldfastCache(BaseCache):
         return f"{setting('NAMESPACE')}.cache.{self._location}"
 
     def get(self, key: str, default: Any = None, version: Optional[int] = None) -> Any:
-        item = self.items.get(self._key(key, version))
+        item = self._read(self._key(key, version))
         return default if item is None else _decode(item.value)
 
     def has_key(self, key: str, version: Optional[int] = None) -> bool:
-        return self.items.get(self._key(key, version)) is not None
+        return self._read(self._key(key, version)) is not None
 
-    def set(self, key: str, value: Any, timeout: Any = DEFAULT_TIMEOUT, version: Optional[int] = None) -> None:
+    def set(
+        self,
+        key: str,
+        value: Any,
+        timeout: Any = DEFAULT_TIMEOUT,
+        version: Optional[int] = None,
+        *,
+        nx: bool = False,
+        xx: bool = False,
+    ) -> bool:
+        """Stores a value, and reports whether it did. With ``nx``, the key must not exist. With ``xx``, it must."""
+        if nx:
+            return self.add(key, value, timeout, version)
         key, seconds = self._key(key, version), self._seconds(timeout)
-        if seconds > 0:
-            self.items.put(key, _encode(value), seconds, owner=OWNER)
-        else:
-            self.items.delete(key)
+        is_stored = self._write(key, value, seconds, if_match="*" if xx else None) if seconds > 0 else None
+        if is_stored is None:
+            self.items.delete(key)  # the old value is outdated
+        return bool(is_stored)
 
     def add(self, key: str, value: Any, timeout: Any = DEFAULT_TIMEOUT, version: Optional[int] = None) -> bool:
         """Stores a value if the key does not exist. If several processes add the same key at once, only one of them
@@ -101,25 +124,43 @@ class HoldfastCache(BaseCache):
         key, seconds = self._key(key, version), self._seconds(timeout)
         if seconds <= 0:
             return self.items.get(key) is None
-        return self.items.put(key, _encode(value), seconds, owner=OWNER, if_absent=True)
+        return bool(self._write(key, value, seconds, if_absent=True))
 
     def touch(self, key: str, timeout: Any = DEFAULT_TIMEOUT, version: Optional[int] = None) -> bool:
         key, seconds = self._key(key, version), self._seconds(timeout)
         return self.items.touch(key, seconds) if seconds > 0 else self.items.delete(key, if_match="*")
 
     def delete(self, key: str, version: Optional[int] = None) -> bool:
-        return self.items.delete(self._key(key, version), if_match="*")
+        """Deletes a value, or else frees the lock with this key. Reports whether there was either."""
+        if self.items.delete(self._key(key, version), if_match="*"):
+            return True
+        name = self._key(key, version, _LOCK)
+        lock = self._read_lock(name)
+        return lock is not None and self.items.delete(name, if_match=lock.etag)
 
-    def incr(self, key: str, delta: int = 1, version: Optional[int] = None) -> int:
-        """Adds ``delta`` to an integer, and returns the sum. The expiry does not change."""
+    def incr(self, key: str, delta: Any = 1, version: Optional[int] = None, *, ignore_key_check: bool = False) -> Any:
+        """Adds ``delta`` to a number, and returns the sum. The expiry does not change. With ``ignore_key_check``, a
+        missing key starts at 0.
+        """
+        if ignore_key_check:
+            self.add(key, 0, None, version)
+        name = self._key(key, version)
+        delta = int(delta) if isinstance(delta, (str, bytes)) else delta
         try:
-            return self.items.add_to(self._key(key, version), delta)
+            if type(delta) is int:
+                return self.items.add_to(name, delta)
         except VersionConflictError:
             raise ValueError(f"Key '{key}' not found") from None
         except HoldfastError as error:
             if error.code != "invalid_request":
                 raise
-            raise TypeError(f"Key '{key}' cannot be added to: {error.detail}") from None
+        while True:  # nodes add only integers below 2**53
+            item = self._read(name)
+            if item is None:
+                raise ValueError(f"Key '{key}' not found")
+            total = _decode(item.value) + delta
+            if self.items.put(name, _encode(total), _ttl(item), owner=OWNER, if_match=item.etag):
+                return total
 
     async def aincr(self, key: str, delta: int = 1, version: Optional[int] = None) -> int:
         # Django's own aincr(), which adecr() calls too, reads and writes the value in two steps. It would lose additions
@@ -129,11 +170,10 @@ class HoldfastCache(BaseCache):
     def incr_version(self, key: str, delta: int = 1, version: Optional[int] = None) -> int:
         """Moves a value to another version of its key, and returns that version. The expiry does not change."""
         version = self.version if version is None else version
-        item = self.items.get(self._key(key, version))
+        item = self._read(self._key(key, version))
         if item is None:
             raise ValueError(f"Key '{key}' not found")
-        seconds = max(item.ttl, 1)  # in its last second, the value has a ttl of 0, with which it could not be stored
-        self.items.put(self._key(key, version + delta), item.value, seconds, owner=OWNER)
+        self.items.put(self._key(key, version + delta), item.value, _ttl(item), owner=OWNER)
         self.delete(key, version)
         return version + delta
 
@@ -147,13 +187,13 @@ class HoldfastCache(BaseCache):
     # The methods below have the names and arguments of django-redis. ``itersize`` has no effect.
 
     def ttl(self, key: str, version: Optional[int] = None) -> int:
-        """Returns the remaining time to live in seconds, or 0 if the key does not exist."""
-        item = self.items.get(self._key(key, version))
-        return 0 if item is None else item.ttl
+        """Returns the remaining seconds of a value or a lock, or 0 if there is neither."""
+        item = self._read(self._key(key, version)) or self._read_lock(self._key(key, version, _LOCK))
+        return 0 if item is None else _ttl(item)
 
     def keys(self, search: str, version: Optional[int] = None) -> List[str]:
-        """Returns the keys that match a pattern such as ``user:7:*``. It is slow for a large cache, because it reads
-        all keys.
+        """Returns the keys of the values and locks that match a Redis pattern such as ``user:7:*``. It is slow for a
+        large cache, because it reads all keys.
         """
         return list(self.iter_keys(search, version=version))
 
@@ -178,31 +218,71 @@ class HoldfastCache(BaseCache):
         sleep: float = 0.1,
         blocking_timeout: Optional[float] = None,
         thread_local: bool = False,
+        *,
+        blocking: bool = True,
     ) -> Lock:
         """Returns a lock that is shared by all processes: ``with cache.lock("report"):``."""
-        return Lock(self.items, self._key(key, version) + ":lock", timeout, sleep, blocking_timeout, thread_local)
+        name = self._key(key, version, _LOCK)
+        return Lock(self.items, name, timeout, sleep, blocking_timeout, thread_local, blocking)
 
     def _matching(
         self, pattern: str, version: Optional[int], prefix: Optional[str] = None
     ) -> Iterator[Tuple[str, str]]:
         """Yields the keys that match a pattern, as the site knows them and as they are stored."""
         prefix = self.key_prefix if prefix is None else prefix
-        before, _, after = self.key_func("\0", prefix, self.version if version is None else version).partition("\0")
-        matches = re.compile(translate(pattern)).match
-        for stored in self.items.keys(OWNER):
-            key = stored[len(before) : len(stored) - len(after)]
-            if stored == before + key + after and matches(key):
-                yield key, stored
+        version = self.version if version is None else version
+        matches = _patterns.matcher(self.key_func(pattern, _patterns.escape(str(prefix)), version))
+        probe = "9081726354"  # digits, which a KEY_FUNCTION that quotes or changes case leaves alone
+        before, _, after = self.key_func(probe, prefix, version).partition(probe)
+        for stored in self.items.keys():
+            key = stored.translate(_CONTROLS)
+            may_be_lock = key.endswith(_LOCK) and (matches(key) or matches(key[: -len(_LOCK)]))
+            if may_be_lock and self._read_lock(stored):
+                key = key[: -len(_LOCK)]
+            if matches(key):
+                is_wrapped = key.startswith(before) and key.endswith(after)
+                yield key[len(before) : len(key) - len(after)] if is_wrapped else key, stored
 
-    def _key(self, key: str, version: Optional[int]) -> str:
+    def _read(self, name: str) -> Optional[Item]:
+        item = self.items.get(name)
+        return item if item and item.value else None
+
+    def _read_lock(self, name: str) -> Optional[Item]:
+        item = self.items.get(name)
+        return item if item and not item.value else None
+
+    def _write(self, name: str, value: Any, seconds: float, **condition: Any) -> Optional[bool]:
+        """Stores a value, and reports whether the condition held. Returns None if the value is too large.
+
+        That is no error, because a visitor may decide how large a cached page is.
+        """
+        try:
+            return self.items.put(name, _encode(value), seconds, owner=OWNER, **condition)
+        except HoldfastError as error:
+            if error.status != 413:
+                raise
+            logger.warning("a value was not cached, because it is too large: %s", error.detail)
+            return None
+
+    def _key(self, key: str, version: Optional[int], suffix: str = "") -> str:
+        """Returns the key of an item. Nodes accept it even if a visitor has chosen ``key``."""
         key = self.make_key(key, version=version)
         self.validate_key(key)
-        return key
+        name = whole(key + suffix).translate(_STAND_INS).encode()
+        if len(name) > _LONGEST_KEY or name in (b"", b".", b".."):
+            # Both ends remain, for patterns.
+            name = name[:_KEPT] + sha256(name).hexdigest().encode() + name[-_KEPT:]
+        return name.decode(errors="ignore")
 
     def _seconds(self, timeout: Any) -> float:
         """Returns the lifetime of a value in seconds. None means the maximum, 400 days."""
         seconds = self.default_timeout if timeout is DEFAULT_TIMEOUT else timeout
-        return LONGEST if seconds is None else seconds
+        return LONGEST if seconds is None else float(seconds)
+
+
+def _ttl(item: Item) -> int:
+    """Returns the remaining seconds of an item. In its last second, a node says 0, which would mean that it's gone."""
+    return max(item.ttl, 1)
 
 
 def _encode(value: Any) -> bytes:

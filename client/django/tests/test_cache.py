@@ -2,8 +2,10 @@
 
 import asyncio
 import threading
+import warnings
 from concurrent.futures import ThreadPoolExecutor
 from datetime import date
+from decimal import Decimal
 from unittest import mock
 
 from asgiref.sync import sync_to_async
@@ -11,7 +13,7 @@ from django.core.cache import caches
 from django.core.checks import run_checks
 from django.test import SimpleTestCase, override_settings
 
-from django_holdfast.client import HoldfastError, Items
+from django_holdfast.client import Items
 from django_holdfast.locks import LockError
 
 BACKEND = {"BACKEND": "django_holdfast.cache.HoldfastCache"}
@@ -39,7 +41,7 @@ class CacheTests(SimpleTestCase):
         for timeout, seconds in (({}, 300), ({"timeout": 7.5}, 8), ({"timeout": None}, 400 * 86400)):
             self.cache.set("n", "x", **timeout)
             self.assertAlmostEqual(self.cache.ttl("n"), seconds, delta=5)
-        self.assertTrue(self.cache.touch("n", 900))
+        self.assertTrue(self.cache.touch("n", "900"))
         self.assertAlmostEqual(self.cache.ttl("n"), 900, delta=5)
         self.assertEqual(self.cache.get("n"), "x")
         for end in (lambda: self.cache.set("n", "x", 0), lambda: self.cache.touch("n", -1)):
@@ -48,8 +50,9 @@ class CacheTests(SimpleTestCase):
             self.assertNotIn("n", self.cache)
         self.assertFalse(self.cache.touch("n", 900))
 
-    def test_a_value_gets_another_version_in_its_last_second(self) -> None:
+    def test_a_value_is_still_there_in_its_last_second(self) -> None:
         with mock.patch.object(Items, "get", return_value=mock.Mock(value=b"7", ttl=0)):
+            self.assertEqual(self.cache.ttl("n"), 1)
             self.assertEqual(self.cache.incr_version("n"), 2)
 
     def test_add_and_get_or_set_leave_what_is_there(self) -> None:
@@ -70,7 +73,7 @@ class CacheTests(SimpleTestCase):
         with self.assertRaisesRegex(ValueError, "Key 'missing' not found"):
             self.cache.incr("missing")
         self.cache.set("text", "x")
-        with self.assertRaisesRegex(TypeError, "Key 'text' cannot be added to"):
+        with self.assertRaises(TypeError):
             self.cache.incr("text")
         self.assertNotIn("missing", self.cache)
 
@@ -99,13 +102,88 @@ class CacheTests(SimpleTestCase):
         self.assertIn('must be the name of the cache, such as "shop"', warning.msg)
         self.assertNotIn("secret", warning.msg)
 
-    def test_a_value_that_is_too_large_is_refused_with_the_limit(self) -> None:
-        with self.assertRaisesRegex(HoldfastError, "the limit is 524288"):
-            self.cache.set("n", "x" * 524288)
+    def test_a_value_that_is_too_large_is_not_cached(self) -> None:
+        large = "x" * 524288
+        self.cache.set("n", "old")
+        with self.assertLogs("django_holdfast", "WARNING") as logs:
+            self.assertFalse(self.cache.set("n", large))
+            self.assertEqual(self.cache.get_or_set("n", large), large)
+        self.assertIn("the limit is 524288", logs.output[0])
+        self.assertNotIn("n", self.cache)
+
+    def test_set_takes_the_conditions_of_django_redis(self) -> None:
+        results = [self.cache.set("n", n, **{condition: True}) for n, condition in enumerate(("xx", "nx", "xx", "nx"))]
+        self.assertEqual((results, self.cache.get("n")), ([False, True, True, False], 2))
+
+    def test_any_number_can_be_added_to(self) -> None:
+        for start, delta, total in ((1.5, 1, 2.5), (2**60, 1, 2**60 + 1), (1, Decimal("0.5"), 1.5), (1, "2", 3)):
+            with self.subTest(start):
+                self.cache.set("n", start, 900)
+                self.assertEqual((self.cache.incr("n", delta), self.cache.get("n")), (total, total))
+                self.assertAlmostEqual(self.cache.ttl("n"), 900, delta=5)
+        self.assertEqual([self.cache.incr("new", ignore_key_check=True) for _ in range(2)], [1, 2])
+
+    def test_a_visitor_may_choose_any_key(self) -> None:
+        long = "\u2713" * 300
+        keys = [f"q:{text}:end" for text in ("a\n", "a\0", "a\x85", f"{long}1{long}", f"{long}2{long}")]
+        with warnings.catch_warnings():
+            warnings.simplefilter("ignore")  # Django warns that Memcached rejects such keys
+            self.assertEqual([self.cache.add(key, n) for n, key in enumerate(keys)], [True] * 5)
+            self.assertEqual([self.cache.incr(key) for key in keys], [1, 2, 3, 4, 5])
+            self.assertCountEqual(self.cache.get_many(self.cache.keys("q:*:end")).values(), [1, 2, 3, 4, 5])
+            self.assertEqual(self.cache.delete_pattern("q:*"), 5)
+            self.assertTrue(self.cache.lock(keys[-1]).acquire() and self.cache.delete(keys[-1]))
+
+    def test_a_key_that_fits_is_stored_as_it_is(self) -> None:
+        with self.assertWarns(RuntimeWarning):
+            self.cache.set("k" * 509, 1)
+        self.assertEqual(list(self.cache.items.keys()), [":1:" + "k" * 509])
+
+    def test_patterns_are_those_of_redis(self) -> None:
+        for options, pattern, goes, stays in (
+            ({}, r"rights\[7\]*", "rights[7][docs]", "rights7"),
+            ({}, r"list\?*", "list?p=2", "lists"),
+            ({}, "[^_]*", "page", "_lockout"),
+            ({}, "[!a]", "!", "b"),
+            ({}, "[c-a]?", "b1", "d1"),
+            ({}, "*a" * 30 + "*b", "a" * 200 + "b", "a" * 200),
+            ({"KEY_PREFIX": "[shop]"}, "a*", "a", "b"),
+            ({"KEY_FUNCTION": lambda key, *_: key.lower()}, "User:7:*", "User:7:a", "User:8:a"),
+        ):
+            with self.subTest(pattern), override_settings(CACHES={"default": {**BACKEND, "LOCATION": "a", **options}}):
+                cache = caches["default"]
+                cache.clear()
+                cache.set_many({goes: 1, stays: 1})
+                self.assertEqual(cache.delete_pattern(pattern), 1)
+                self.assertEqual(list(cache.get_many([goes, stays])), [stays])
 
 
 @override_settings(CACHES={"default": {**BACKEND, "LOCATION": "locks"}})
 class LockTests(SimpleTestCase):
+    def test_a_dead_workers_lock_can_be_found_and_deleted(self) -> None:
+        cache = caches["default"]
+        for free in (lambda: cache.delete("job:1"), lambda: cache.delete_pattern("job:?")):
+            results = [cache.lock("job:1", timeout=600, blocking=False).acquire() for _ in range(2)]
+            self.assertEqual((results, cache.keys("job:*")), ([True, False], ["job:1"]))
+            self.assertAlmostEqual(cache.ttl("job:1"), 600, delta=5)
+            self.assertIsNone(cache.get("job:1:lock"))
+            self.assertEqual(cache.delete_pattern("*:lock"), 0)
+            self.assertEqual(free(), 1)
+            self.assertFalse(cache.lock("job:1").locked())
+
+    def test_a_value_is_not_taken_for_a_lock(self) -> None:
+        cache = caches["default"]
+        cache.set("job:lock", "")
+        self.assertEqual((cache.delete("job"), cache.delete_pattern("job"), cache.ttl("job")), (False, 0, 0))
+        self.assertEqual(cache.delete_pattern("*:lock"), 1)
+
+    def test_extensions_add_up(self) -> None:
+        lock = caches["default"].lock("export", timeout=600)
+        with lock, mock.patch.object(Items, "_touch", autospec=True, side_effect=Items._touch) as touch:
+            for _ in range(30):
+                lock.extend(1)
+        self.assertAlmostEqual(touch.call_args.args[2], 630, delta=15)
+
     def test_one_holds_a_lock_and_the_next_gets_it_after_that(self) -> None:
         cache = caches["default"]
         first, second = cache.lock("report"), cache.lock("report", blocking_timeout=0)
