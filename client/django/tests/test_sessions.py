@@ -496,3 +496,16 @@ class AsynchronousTests(SimpleTestCase):
         await session.acycle_key()
         with self.assertRaises(SessionInterrupted):
             await session.asave()
+
+
+class OutageTests(SimpleTestCase):
+    def test_a_request_waits_only_once(self) -> None:
+        for is_request, later, calls in ((True, 0, 1), (True, 3600, 1), (False, 0, 1), (False, 3600, 2)):
+            session = SessionStore("a" * 32)
+            session.may_fail_to_save = is_request
+            failing = mock.patch.object(SessionStore, "_read", side_effect=UnavailableError("unreachable"))
+            with self.subTest(is_request=is_request, later=later), failing as read:
+                for now in (0, later):
+                    with mock.patch("django_holdfast.sessions.monotonic", return_value=now):
+                        self.assertRaises(UnavailableError, session.get, "cart")
+                self.assertEqual(read.call_count, calls)
