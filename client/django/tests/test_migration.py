@@ -105,9 +105,9 @@ class MigrationTests(SimpleTestCase):
         self.site = f"http://{address}/"
         until("the site", lambda: answers(self.site) or self.assertIsNone(self.process.poll(), log.read_text()))
 
-    def follow(self, heading: str, *visitors: Browser) -> None:
+    def follow(self, blocks: list[tuple[str, str]], *visitors: Browser) -> None:
         """Runs each command, and deploys each block of settings. Old and new processes overlap, as in production."""
-        for language, code in blocks_under(heading):
+        for language, code in blocks:
             if language == "sh":
                 self.shell(code)
                 continue
@@ -121,18 +121,28 @@ class MigrationTests(SimpleTestCase):
             for visitor in visitors:
                 self.assertTrue(visitor.is_logged_in(self.site), f"this step logs users out:\n{code}")
 
+    def revoke(self, browser: Browser) -> None:
+        revoke = ["sessions", "revoke-user", str(browser.user)]
+        self.cluster._run(*revoke, "--addr", self.cluster.addresses[0], "--key", self.cluster.operator_key)
+
     def test_users_stay_logged_in_and_logouts_stick(self) -> None:
         regular, absent, revoked = Browser(self.site), Browser(self.site), Browser(self.site)
         setup = regular.get(self.site)["setup"]
 
-        self.follow("From Django's sessions", regular)
+        self.follow(blocks_under("From Django's sessions"), regular)
         self.assertTrue(absent.is_logged_in(self.site), "a user who didn't visit during the migration is logged out")
-        revoke = ["sessions", "revoke-user", str(revoked.user)]
-        self.cluster._run(*revoke, "--addr", self.cluster.addresses[0], "--key", self.cluster.operator_key)
+        self.revoke(revoked)
         self.assertFalse(revoked.is_logged_in(self.site), "revoke-user misses a migrated login")
         ours = ["django_holdfast.sessions", "django_holdfast.middleware.SessionMiddleware"]
         self.assertEqual(regular.get(self.site)["setup"], ours)
 
-        self.follow("Roll back Django", regular, Browser(self.site))
+        both, clean_up, switch, (_, repeat), drop = blocks_under("Roll back Django")
+        newcomer, early, late = Browser(self.site), Browser(self.site), Browser(self.site)
+        self.follow([both], regular, newcomer, early, late)
+        self.revoke(early)
+        self.follow([clean_up])
+        self.revoke(late)
+        self.follow([switch, ("sh", repeat.replace('"7"', f'"{late.user}"')), drop], regular, newcomer)
         self.assertEqual(regular.get(self.site)["setup"], setup)
-        self.assertFalse(revoked.is_logged_in(self.site), "the rollback undoes a logout")
+        for when, browser in {"before": revoked, "in step 1 of": early, "in step 2 of": late}.items():
+            self.assertFalse(browser.is_logged_in(self.site), f"a logout {when} the rollback is undone")
