@@ -20,12 +20,14 @@ from .test_docs import answers
 SETTINGS = """
 SECRET_KEY, ALLOWED_HOSTS, ROOT_URLCONF = "secret", ["*"], "urls"
 DATABASES = {"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": "db.sqlite3"}}
-INSTALLED_APPS = ["django.contrib.auth", "django.contrib.contenttypes", "django.contrib.sessions"]
+INSTALLED_APPS = ("django.contrib.auth", "django.contrib.contenttypes", "django.contrib.sessions")
 MIDDLEWARE = [
     "django.contrib.sessions.middleware.SessionMiddleware",
     "django.contrib.auth.middleware.AuthenticationMiddleware",
 ]
 """
+
+NAMESPACES = "migration,migration.sign-ins,migration.auth,migration.events,migration.shadow,migration.import"
 
 URLS = """
 from django.conf import settings
@@ -75,7 +77,7 @@ class MigrationTests(SimpleTestCase):
         self.env = {
             **os.environ,
             "DJANGO_SETTINGS_MODULE": "site_settings",
-            "HOLDFAST_KEY": self.cluster.key,
+            "HOLDFAST_KEY": self.cluster.tenant_key("migration", NAMESPACES),
             "PYTHONDONTWRITEBYTECODE": "1",
             "PYTHONPATH": os.pathsep.join([str(ROOT / "client" / "django"), os.environ.get("PYTHONPATH", "")]),
         }
@@ -88,7 +90,7 @@ class MigrationTests(SimpleTestCase):
         for number, address in enumerate(self.cluster.addresses, 1):
             code = code.replace(f"192.0.2.{number}:8080", address)
         with open(self.directory / "site_settings.py", "a") as settings:
-            settings.write(code.replace('"ADDRESSES":', '"NAMESPACE": "migration", "ADDRESSES":'))
+            settings.write(code.replace('"shop"', '"migration"'))
 
     def shell(self, commands: str) -> None:
         script = commands.replace("python manage.py", f"{sys.executable} -m django")
