@@ -108,7 +108,12 @@ def find_session() -> Session:
         session.is_answered = KEY in environ  # by add_headers
         session.is_socket = hasattr(flask.request, "sid")  # from Flask-SocketIO
         environ[KEY] = session
-    return cast(Session, environ[KEY])
+    session = cast(Session, environ[KEY])
+    # The events of a socket share the environment of its handshake, but each has its own request.
+    if session.is_socket and KEY not in vars(flask.request):
+        vars(flask.request)[KEY] = True
+        session.begin_event()
+    return session
 
 
 def web_request() -> WebRequest:

@@ -5,7 +5,7 @@ from datetime import datetime, timezone
 from typing import Any, Dict, Iterable, List, Mapping, Optional
 from urllib.parse import quote
 
-from .client import HoldfastError, SessionInvalidError, creating, provider
+from .client import HoldfastError, NotFoundError, SessionInvalidError, creating, provider
 from .client import Holdfast as Client
 from .client.errors import require
 from .client.node import Answer
@@ -96,6 +96,19 @@ class Sessions:
             return found(self._client.read(CURRENT, {**of(token, headers), **more}), token)
         except SessionInvalidError:
             return None
+
+    def _get_again(self, known: UserSession, headers: Mapping[str, str]) -> Optional[UserSession]:
+        """Returns the present state of a session, or None if it has ended. Doesn't reset the idle timeout.
+
+        It reads by ID, because the token may have been replaced. So it keeps ``auth``: only the new token gets the
+        rights of a step-up.
+        """
+        try:
+            answer = self._client.read(f"{SESSIONS}by-id/{known.id}/", headers)
+        except NotFoundError:
+            return None
+        fields = {**json.loads(answer.body)["session"], "auth": known.auth, "is_current": known.is_current}
+        return UserSession.from_json(fields, known.token, answer.headers["Holdfast-Index"])
 
     def update(
         self,

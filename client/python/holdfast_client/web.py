@@ -166,9 +166,15 @@ class Session:
     def current(self) -> Optional[UserSession]:
         """All that the cluster knows about the session, or None if the browser has none."""
         if not self.is_read:
-            self._current = self._site.holdfast.sessions.get(self._token, headers=self._about())
+            sessions, known, about = self._site.holdfast.sessions, self._current, self._about()
+            self._current = sessions._get_again(known, about) if known else sessions.get(self._token, headers=about)
             self.is_read = True
         return self._current
+
+    def begin_event(self) -> None:
+        """For adapters: makes the next use read the session again, because a socket outlives a logout."""
+        if self._current is not None:
+            self.is_read = False
 
     async def read_async(self) -> None:
         """Reads ``current`` without blocking the event loop."""

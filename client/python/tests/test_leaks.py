@@ -13,6 +13,7 @@ import flask
 from holdfast_client import Site
 from holdfast_client.asgi import Visit, session_of
 from holdfast_client.flask import SessionManager, current_session
+from werkzeug.test import EnvironBuilder
 
 from . import nodes
 from .test_client import connect
@@ -77,6 +78,26 @@ class SocketTests(unittest.TestCase):
             self.assertEqual(current_session.update({"n": 1}).data, {"n": 1})
             current_session.log_out()
             self.assertEqual(current_session.update({"n": 2}).data, {"n": 2})  # a guest has no login to lose
+
+    def test_each_event_sees_a_logout(self) -> None:
+        app, sessions = flask.Flask("shop"), connect().sessions
+        SessionManager(app, Site(connect(), insecure_cookies=True))
+        token = sessions.create("ada", auth={"acr": "aal1"}).token
+        handshake = EnvironBuilder(headers={"Cookie": f"holdfast={token}"}).get_environ()
+
+        def event() -> Any:
+            with app.request_context(handshake):
+                vars(flask.request)["sid"] = "socket"
+                found = current_session.current
+                self.assertIs(current_session.current, found)  # one read per event
+                return found and (found.user_id, found.data, found.auth["acr"])
+
+        self.assertEqual(event(), ("ada", {}, "aal1"))
+        token = sessions.step_up(token, {"acr": "aal2"}).token
+        sessions.update(token, {"n": 1})
+        self.assertEqual(event(), ("ada", {"n": 1}, "aal1"))
+        sessions.end(token)
+        self.assertEqual([event(), event()], [None, None])
 
 
 APP = """
