@@ -53,7 +53,8 @@ type EventPage struct {
 	Next   string  `json:"next"`
 }
 
-// EventFilter selects events. Empty fields match all events.
+// EventFilter selects events. Empty fields match all events, and a guest's UserID is empty. To show visitors their own
+// events, use UserSession.History.
 type EventFilter struct {
 	UserID    string
 	SessionID string

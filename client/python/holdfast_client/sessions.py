@@ -7,7 +7,7 @@ from urllib.parse import quote
 
 from .client import HoldfastError, NotFoundError, SessionInvalidError, creating, provider
 from .client import Holdfast as Client
-from .client.errors import require
+from .client.errors import OMITTED, require
 from .client.node import Answer
 from .models import UserSession
 from .requirements import Duration, parse_duration
@@ -166,19 +166,19 @@ class Sessions:
         """Ends a session. Does nothing if it has already ended."""
         self._client.write("DELETE", CURRENT, None, of(token))
 
-    def end_by_id(self, session_id: str, *, current: str = "") -> None:
+    def end_by_id(self, session_id: str, *, current: str = OMITTED) -> None:
         """Ends the session with this ``id``, for example of a device that the user has lost. With the token ``current``,
         it must be a session of the same user. Raises a NotFoundError if there is none.
         """
         path = f"{SESSIONS}by-id/{quote(session_id, safe='')}/"
         self._client.write("DELETE", path, None, _acting(current))
 
-    def end_all(self, user_id: Optional[str] = None, *, keep: str = "", current: str = "") -> int:
+    def end_all(self, user_id: Optional[str] = None, *, keep: str = "", current: str = OMITTED) -> int:
         """Ends all sessions of a user, except the one with the token ``keep``, and returns their number. Once this
         returns, every node rejects them. With the token ``current``, the call has only the rights of that session.
         """
         body: Dict[str, Any] = {"user_id": user_id, "keep_current": bool(keep)}
-        caller = keep or current or (None if None in (keep, current) else "")
+        caller = keep or current or (None if keep is None else current)
         return self._client._revoke_user(body, _acting(caller))
 
     def update_all(self, user_id: str, patch: Mapping[str, Any]) -> int:
@@ -189,7 +189,7 @@ class Sessions:
         return int(json.loads(answer.body)["updated"])
 
     def list(
-        self, user_id: str, *, current: str = "", headers: Optional[Mapping[str, str]] = None
+        self, user_id: str, *, current: str = OMITTED, headers: Optional[Mapping[str, str]] = None
     ) -> List[UserSession]:
         """Returns the live sessions of a user, newest first. The one with the token ``current`` has ``is_current``."""
         headers = _acting(current, headers)
@@ -211,9 +211,9 @@ def of(token: str, headers: Optional[Mapping[str, str]] = None) -> Dict[str, str
 
 
 def _acting(token: Optional[str], headers: Optional[Mapping[str, str]] = None) -> Optional[Mapping[str, str]]:
-    """Returns the headers that limit a call to the rights of a token. Only "" leaves it those of the service key."""
-    if token is None:  # from a browser without a cookie
-        raise SessionInvalidError("session_invalid", "the token is None: log in first", 401)
+    """Returns the headers that limit a call to the rights of a token. Without one, it has those of the service key."""
+    if not token and token is not OMITTED:  # from a browser without a cookie
+        raise SessionInvalidError("session_invalid", "the token is None or empty: log in first", 401)
     return of(token, headers) if token else headers
 
 

@@ -84,6 +84,10 @@ class SessionsTests(unittest.IsolatedAsyncioTestCase):
             lambda: sessions.end_all(missing),
             lambda: sessions.update_all(missing, {"n": 1}),
             lambda: sessions.list("ada", current=missing),
+            lambda: sessions.end_by_id(ada.id, current=""),
+            lambda: sessions.end_all("ada", current=""),
+            lambda: sessions.list("ada", current=""),
+            lambda: list(carts.keys("")),
             lambda: sessions.list(missing),
             lambda: sessions.list(""),
             lambda: list(carts.keys(missing)),
@@ -95,8 +99,10 @@ class SessionsTests(unittest.IsolatedAsyncioTestCase):
                 call()
         self.assertEqual(list(carts.keys()), ["cart"])
         self.assertEqual(sessions.end_all("ada", keep=ada.token, current=missing), 0)
-        self.assertEqual([each.data for each in sessions.list("ada", current="")], [{}])
-        sessions.end_by_id(ada.id, current="")
+        self.assertEqual([each.data for each in sessions.list("ada")], [{}])
+        sessions.end_by_id(ada.id)
+        sessions.create("ada")
+        self.assertEqual(sessions.end_all("ada", keep=""), 1)
 
     def test_unconfirmed_nodes_cause_a_warning(self) -> None:
         answer = Answer(200, {}, b'{"revoked": 2, "missing": ["n3"]}')

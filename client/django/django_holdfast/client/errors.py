@@ -72,6 +72,13 @@ def is_outage(error: Any) -> bool:
     return isinstance(error, UnavailableError) or isinstance(error, HoldfastError) and error.code == "disk_low"
 
 
+class _Omitted(str):
+    """An empty text that differs from the "" of a visitor who is logged out."""
+
+
+OMITTED: str = _Omitted()  # the default of an argument whose omission widens a call
+
+
 def require(name: str, value: Any) -> None:
     """Rejects a filter that is None or empty. Without the filter, the call would reach all users."""
     if value in (None, ""):

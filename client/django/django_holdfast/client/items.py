@@ -9,7 +9,7 @@ from functools import lru_cache
 from typing import Any, Dict, Iterator, List, Optional, Tuple
 from urllib.parse import quote
 
-from .errors import HoldfastError, NotFoundError, VersionConflictError, require
+from .errors import OMITTED, HoldfastError, NotFoundError, VersionConflictError, require
 from .node import Answer
 
 LONGEST = 400 * 24 * 3600  # maximum lifetime of an item in seconds; browsers have the same limit for cookies
@@ -182,9 +182,9 @@ class Items:
             return False
         return True
 
-    def keys(self, owner="") -> Iterator[str]:
+    def keys(self, owner=OMITTED) -> Iterator[str]:
         """Yields the keys of all items, or only those of one owner's items."""
-        if owner != "":
+        if owner is not OMITTED:
             require("owner", owner)
         cursor = None
         while True:
