@@ -47,7 +47,7 @@ type Store struct {
 	// BrowserSession is how long the cluster keeps a session with a MaxAge of 0 after the last Save. Default: 30 days.
 	BrowserSession time.Duration
 	// Owner returns the id of the user to whom a session belongs. Items.DeleteOwned can then end all sessions of a user in
-	// one step. Default: sessions have no owner.
+	// one step. Save gives a session a new id when it gets another user. Default: sessions have no owner.
 	Owner func(*sessions.Session) string
 	// LinkSessions makes each session with an Owner a Holdfast session, which operators can see and end. The device's
 	// address is the request's RemoteAddr.
@@ -58,7 +58,14 @@ type Store struct {
 	Profile func(*sessions.Session) (email, name string)
 
 	items   *logins.Items
-	deleted recent.Map[deletion] // by handle
+	deleted recent.Map[deletion]  // by handle
+	owners  recent.Map[ownership] // by handle, because concurrent requests share a session's id
+}
+
+// ownership records whose session a request has last read or saved.
+type ownership struct {
+	session weak.Pointer[sessions.Session] // tells it from a later session at the same address
+	user    string
 }
 
 // deletion records that Save has deleted a session, whose request may save it again.
@@ -107,11 +114,14 @@ func (s *Store) New(r *http.Request, name string) (*sessions.Session, error) {
 			return session, err
 		}
 		if err := gob.NewDecoder(bytes.NewReader(item.Value)).Decode(&session.Values); err != nil {
+			s.noteOwner(session, "")
 			return session, fmt.Errorf("gorillastore: decode session %q: %w", name, err)
 		}
 		session.IsNew = false
 		if s.Owner != nil {
-			s.items.Found(key(id), s.Owner(session), item.SessionID, s.LinkSessions)
+			user := s.Owner(session)
+			s.items.Found(key(id), user, item.SessionID, s.LinkSessions)
+			s.noteOwner(session, user)
 		}
 		return session, nil
 	}
@@ -121,6 +131,7 @@ func (s *Store) New(r *http.Request, name string) (*sessions.Session, error) {
 // Save saves a session of at most 512 KiB and sets its cookie. Call it before writing the response body.
 //
 // A request that has deleted its session can save it again, for example with a flash message. The session then gets a new id.
+// So does a session for which Owner returns another user, so that a copy of the old cookie doesn't get that login.
 func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.Session) error {
 	if session.Options.MaxAge < 0 {
 		next, err := s.delete(r, session)
@@ -155,7 +166,10 @@ func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.S
 	if ttl == 0 {
 		ttl = min(s.BrowserSession, longest*time.Second)
 	}
-	current := s.currentID(session)
+	current, isLogin := s.currentID(session), s.isNewOwner(session, owner.User)
+	if isLogin {
+		current = ""
+	}
 	id := cmp.Or(current, newID())
 	err := s.items.Save(r.Context(), key(id), owner, value.Bytes(), ttl, current != "", options...)
 	if errors.Is(err, holdfast.ErrSessionInvalid) && s.items.HasLeft(r.Context(), key(id), owner.User) {
@@ -170,13 +184,32 @@ func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.S
 	if err != nil {
 		return logins.NameLargest(err, session.Values)
 	}
+	if isLogin { // only now, so that a rejected login leaves the visitor's session alone
+		if _, err := s.delete(r, session); err != nil {
+			return err
+		}
+	}
 	session.ID = id
+	s.noteOwner(session, owner.User)
 	http.SetCookie(w, sessions.NewCookie(session.Name(), id+"."+s.items.Index(), session.Options))
 	return nil
 }
 
 // handle identifies one request's copy of a session.
 func handle(session *sessions.Session) string { return fmt.Sprintf("%p %s", session, key(session.ID)) }
+
+// noteOwner records the user who owns a session under its present id.
+func (s *Store) noteOwner(session *sessions.Session, user string) {
+	if s.Owner != nil {
+		s.owners.Set(handle(session), ownership{weak.Make(session), user})
+	}
+}
+
+// isNewOwner reports whether a user has taken over a session since its request last read or saved it.
+func (s *Store) isNewOwner(session *sessions.Session, user string) bool {
+	last := s.owners.Get(handle(session))
+	return user != "" && last.session.Value() == session && last.user != user
+}
 
 // currentID returns the id under which a session continues, or "" if it needs a new one. A deleted session keeps its field ID, which the
 // application may still need.

@@ -254,6 +254,47 @@ func TestOwner_DeleteOwnedEndsAllSessions(t *testing.T) {
 	a.want(other, 1)
 }
 
+func TestSave_NewOwnerGetsNewID(t *testing.T) {
+	for _, linked := range []bool{false, true} {
+		a := newApp(t, twin.New(twin.Config{}))
+		a.LinkSessions, a.Owner = linked, func(s *sessions.Session) string {
+			user, _ := s.Values["user"].(string)
+			return user
+		}
+		cookie := a.begin()
+		for _, step := range []struct {
+			user    string
+			changes bool
+		}{{"", false}, {"ada", true}, {"ada", false}, {"bob", true}, {"", false}, {"bob", true}} {
+			v, late := a.load(cookie), a.load(cookie)
+			v.Values["user"] = step.user
+			next := v.save()
+			id := v.ID
+			if changed := id != late.ID; changed != step.changes {
+				t.Fatalf("linked: %v, %+v: the ID has changed: %v", linked, step, changed)
+			}
+			if v.save(); v.ID != id {
+				t.Errorf("linked: %v, %+v: a second Save has changed the ID", linked, step)
+			}
+			if step.changes {
+				if set := late.save(); set != "" {
+					t.Errorf("linked: %v, %+v: a late request overwrites the login's cookie", linked, step)
+				}
+				a.want(cookie, nil)
+			}
+			a.want(next, 1)
+			cookie = next
+		}
+
+		rejected := a.load(cookie)
+		rejected.Values["user"], rejected.Values["n"] = "eve", strings.Repeat("x", 600<<10)
+		if rejected.Session.Save(rejected.request, httptest.NewRecorder()) == nil {
+			t.Error("a session of 600 KiB was saved")
+		}
+		a.want(cookie, 1)
+	}
+}
+
 func TestStore_HidesIDsFromCluster(t *testing.T) {
 	a := newApp(t, twin.New(twin.Config{}))
 	id, _, _ := strings.Cut(a.begin(), ".")
