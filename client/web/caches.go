@@ -9,9 +9,10 @@ import (
 	"github.com/felixge/httpsnoop"
 )
 
-// serveUncached calls next, and tells caches that its response varies with the cookie. It adds the headers just before
+// serveUncached calls next, and tells caches that its response depends on the cookie. It adds the headers just before
 // they are written, because next or its middleware may replace them.
 func (s *Sessions) serveUncached(next http.Handler, w http.ResponseWriter, r *http.Request, v *requestState) {
+	hasToken := v.token != ""
 	begin := func() {
 		if v.begun.Swap(true) {
 			return
@@ -19,7 +20,13 @@ func (s *Sessions) serveUncached(next http.Handler, w http.ResponseWriter, r *ht
 		s.restartLateTime(r.Context(), v)
 		header := w.Header()
 		mergeHeader(header, "Vary", "Cookie")
-		if slices.ContainsFunc(header["Set-Cookie"], func(line string) bool { return strings.HasPrefix(line, s.cookies.Name) }) {
+		setsCookie := slices.ContainsFunc(header["Set-Cookie"], func(line string) bool {
+			return strings.HasPrefix(line, s.cookies.Name)
+		})
+		if hasToken || setsCookie {
+			keepPrivate(header)
+		}
+		if setsCookie {
 			hideCookiesFromCaches(header)
 		}
 	}
@@ -43,6 +50,19 @@ func (s *Sessions) serveUncached(next http.Handler, w http.ResponseWriter, r *ht
 		},
 	}), r)
 	begin()
+}
+
+// keepPrivate adds "private" to Cache-Control, unless the handler has decided whether shared caches may store its
+// response. Many CDNs ignore Vary, and would give one user's response to everyone.
+func keepPrivate(header http.Header) {
+	for directive := range strings.SplitSeq(strings.Join(header["Cache-Control"], ","), ",") {
+		name, _, _ := strings.Cut(directive, "=")
+		switch strings.ToLower(strings.TrimSpace(name)) {
+		case "public", "s-maxage", "no-store":
+			return
+		}
+	}
+	mergeHeader(header, "Cache-Control", "private")
 }
 
 // hideCookiesFromCaches keeps a cache from sending one browser's cookie to another.

@@ -384,12 +384,12 @@ class Session:
         return self.add_headers([])
 
     def add_headers(self, headers: Iterable[Tuple[str, str]]) -> List[Tuple[str, str]]:
-        """Returns the headers of a response with the session's cookies, and with ``Vary: Cookie`` for caches."""
-        result = list(headers)
-        for name, element in [("Vary", "Cookie"), *([("Cache-Control", cookies.NOT_CACHED)] if self._cookies else [])]:
-            lines = [value for each, value in result if each.lower() == name.lower()]
-            result = [each for each in result if each[0].lower() != name.lower()]
-            result.append((name, cookies.merged(lines, element)))
+        """Returns the headers of a response with the session's cookies, and with the instructions for caches."""
+        result = _rewritten(list(headers), "Vary", lambda lines: cookies.merged(lines, "Cookie"))
+        if self._tokens or self._cookies:  # visitors without a token can still share pages
+            result = _rewritten(result, "Cache-Control", cookies.private)
+        if self._cookies:
+            result = _rewritten(result, "Cache-Control", lambda lines: cookies.merged(lines, cookies.NOT_CACHED))
         return [*result, *(("Set-Cookie", line) for line in self._cookies.values())]
 
     def _expect_response(self) -> None:
@@ -488,6 +488,12 @@ class Session:
                 "HOLDFAST_INSECURE_COOKIES=true",
                 site,
             )
+
+
+def _rewritten(headers: List[Tuple[str, str]], name: str, rewrite: Callable[[List[str]], str]) -> List[Tuple[str, str]]:
+    """Replaces all lines of a header with the one that ``rewrite`` makes of them."""
+    lines = [value for each, value in headers if each.lower() == name.lower()]
+    return [*(each for each in headers if each[0].lower() != name.lower()), (name, rewrite(lines))]
 
 
 def insecure_by_default() -> bool:
