@@ -83,7 +83,7 @@ class SocketTests(unittest.TestCase):
         app, sessions = flask.Flask("shop"), connect().sessions
         SessionManager(app, Site(connect(), insecure_cookies=True))
         token = sessions.create("ada", auth={"acr": "aal1"}).token
-        handshake = EnvironBuilder(headers={"Cookie": f"holdfast={token}"}).get_environ()
+        handshake = EnvironBuilder(headers=[("Cookie", f"holdfast={token}")]).get_environ()
 
         def event() -> Any:
             with app.request_context(handshake):
