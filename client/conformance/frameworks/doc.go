@@ -6,7 +6,7 @@
 // bodies are JSON, and every successful response is a [Page]:
 //
 //	GET  /static               doesn't use the session
-//	GET  /me                   shows the session, and sets its own header Vary
+//	GET  /me                   shows the session, and sets its own header Vary, and the Cache-Control in X-Cache-Control
 //	GET  /account              needs a login
 //	GET  /recent, /strong      need a login within 15 minutes, or one with the level aal2
 //	POST /login                {user, data, carry, remember, writable_keys}; sets its own header Cache-Control
@@ -33,7 +33,7 @@ package frameworks
 type Settings struct {
 	Timeout         int      `json:"timeout,omitempty"` // seconds for a call to the cluster
 	BrowserWritable []string `json:"browser_writable"`
-	TrustedOrigins  []string `json:"trusted_origins"`
+	TrustedOrigins  []string `json:"trusted_origins,omitempty"`
 	TrustedProxies  []string `json:"trusted_proxies"`
 	Cookie          *Cookie  `json:"cookie,omitempty"`
 }

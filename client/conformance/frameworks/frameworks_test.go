@@ -28,6 +28,7 @@ const (
 	reactRoutes     feature = "the routes for @holdfast/react"
 	originCheck     feature = "a check of the origin"
 	cacheHeaders    feature = "headers for caches"
+	sharedPages     feature = "cacheable pages for visitors without a token"
 	stepUp          feature = "step-up and rotation"
 	lateResponses   feature = "late responses that leave the cookie alone"
 	outageStatus    feature = "status 503 during an outage"
@@ -76,6 +77,7 @@ var frameworks = []framework{
 	{name: "Next.js", command: nextStart, lacks: map[feature]string{
 		clientAddresses: "Next.js doesn't tell route handlers the address, so trustedProxies: [] records none",
 		streamedLogin:   "Next.js doesn't tell when a response has begun",
+		sharedPages:     "Next.js adds the cookies after withSession has returned, so any response may set one",
 		errorPageCookie: "Next.js drops the cookies of a route handler that throws",
 	}},
 	{name: "Hono", command: tool("node", "hono.js")},
@@ -230,6 +232,7 @@ var scenarios = []scenario{
 	needs("ImpersonatorIsLimited", impersonatorIsLimited, ownSessions),
 	needs("StaffReturnsToItsOwnSession", staffReturnsToItsOwnSession, ownSessions, impersonation),
 	needs("OtherOrigins", otherOrigins, originCheck),
+	needs("OtherOriginsByDefault", otherOriginsByDefault, ownSessions, originCheck),
 	needs("ReactOnATrustedOrigin", reactOnATrustedOrigin, ownSessions, reactRoutes),
 	needs("TenantKeys", tenantKeys, ownSessions),
 
@@ -238,6 +241,8 @@ var scenarios = []scenario{
 	needs("PartitionedCookie", partitionedCookie, ownSessions),
 	needs("SeveralCookies", severalCookies, ownSessions),
 	needs("Caches", caches, cacheHeaders),
+	needs("SharedCaches", sharedCaches, cacheHeaders),
+	needs("SharedCachesOfStrangers", sharedCachesOfStrangers, cacheHeaders, sharedPages),
 	needs("ErrorPageBringsTheNewToken", errorPageBringsTheNewToken, stepUp, errorPageCookie),
 	needs("LoginAfterTheResponseHasBegun", loginAfterTheResponseHasBegun, ownSessions, streamedLogin),
 	needs("AddressWithoutAProxy", addressWithoutAProxy, ownSessions, clientAddresses),

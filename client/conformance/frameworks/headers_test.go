@@ -104,6 +104,35 @@ func caches(t *testing.T, s *shop) {
 	}
 }
 
+// sharedCaches checks what a CDN that ignores Vary may store.
+func sharedCaches(t *testing.T, s *shop) {
+	b := s.browser(t)
+	login := b.post("/login", body{"user": newUser()}).want(200)
+	for own, want := range map[string]bool{
+		"max-age=60": true, "no-cache": true, "private": true,
+		"max-age=60, Public": false, "s-maxage=60": false, "no-store": false,
+	} {
+		r := b.get("/me", "X-Cache-Control: "+own).want(200)
+		if !r.lists("Cache-Control", own) || r.lists("Cache-Control", "private") != want {
+			r.failf("want the application's %q, and private: %v", own, want)
+		}
+	}
+	if r := b.get("/static").want(200); r.lists("Cache-Control", "private") {
+		r.failf("want a page that caches can share")
+	}
+	for _, r := range []*response{login, b.post("/logout", nil).want(200)} {
+		if !r.lists("Cache-Control", "private") {
+			r.failf("want private, because the response sets the cookie")
+		}
+	}
+}
+
+func sharedCachesOfStrangers(t *testing.T, s *shop) {
+	if r := s.browser(t).get("/me", "X-Cache-Control: max-age=60").want(200); r.lists("Cache-Control", "private") {
+		r.failf("want a page that caches can share, because the visitor has no token")
+	}
+}
+
 func errorPageBringsTheNewToken(t *testing.T, s *shop) {
 	b := s.loggedIn(t, newUser())
 	b.post("/step-up", body{"fail": true}).want(500)

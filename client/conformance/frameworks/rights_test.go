@@ -110,6 +110,17 @@ func otherOrigins(t *testing.T, s *shop) {
 	b.post("/logout", nil, trusted...).wantUser("")
 }
 
+func otherOriginsByDefault(t *testing.T, s *shop) {
+	settings, user := usualSettings(), newUser()
+	settings.TrustedOrigins = nil
+	plain := s.another(t, settings)
+	b := plain.loggedIn(t, user)
+	other := []string{"Origin: " + trustedOrigin, "Sec-Fetch-Site: same-site", "X-CSRFToken: "}
+	b.patch("theme", "other", other...).want(403)
+	b.post("/logout", nil, other...).want(403)
+	b.patch("theme", "own", "Origin: "+plain.url, "Sec-Fetch-Site: same-origin").wantUser(user)
+}
+
 func reactOnATrustedOrigin(t *testing.T, s *shop) {
 	b := s.loggedIn(t, newUser())
 	b.send(http.MethodDelete, "/api/session", nil, "Origin: https://evil.example", "Sec-Fetch-Site: same-site").want(403)

@@ -1,6 +1,6 @@
 // The shop in Express, with Holdfast's own sessions.
 import { createHoldfast, toNodeHandler } from "@holdfast/node/routes";
-import { deviceOf, expressApp, gate, listen, loginOf, options, pageOf } from "./shop.js";
+import { deviceOf, expressApp, gate, listen, loginOf, options, ownHeaders, pageOf } from "./shop.js";
 
 const sessions = createHoldfast(options);
 const app = expressApp();
@@ -9,7 +9,7 @@ const page = async (request, response) => response.json(pageOf(await sessions.au
 app.use("/api/session", toNodeHandler(sessions.handler));
 app.get("/me", async (request, response) => {
   const session = await sessions.auth(request);
-  response.set("Vary", "Accept-Language").json(pageOf(session));
+  response.set(ownHeaders(request.get("X-Cache-Control"))).json(pageOf(session));
 });
 app.get("/account", async (request, response) => {
   const session = await sessions.auth(request);

@@ -6,10 +6,10 @@ import { Hono } from "hono";
 import { compress } from "hono/compress";
 import { cors } from "hono/cors";
 import { streamText } from "hono/streaming";
-import { deviceOf, gate, loginOf, options, pageOf } from "./settings.js";
+import { deviceOf, gate, loginOf, options, ownHeaders, pageOf } from "./settings.js";
 
 const sessions = createHoldfast(options);
-const app = new Hono().use(compress(), cors({ origin: options.trustedOrigins, credentials: true }));
+const app = new Hono().use(compress(), cors({ origin: options.trustedOrigins ?? [], credentials: true }));
 app.onError((error, c) => c.json({}, error.status ?? 500, error.headers));
 app.get("/static", (c) => c.json({}));
 app.all("/api/session/*", (c) => sessions.handler(c.req.raw));
@@ -25,7 +25,7 @@ app.use(async (c, next) => {
 const page = async (c) => c.json(pageOf(await c.var.visit.auth()));
 const requiring = (requirements) => async (c) => refusal(await c.var.visit.auth(), requirements) ?? page(c);
 
-app.get("/me", (c) => (c.header("Vary", "Accept-Language"), page(c)));
+app.get("/me", async (c) => c.json(pageOf(await c.var.visit.auth()), 200, ownHeaders(c.req.header("X-Cache-Control"))));
 app.get("/account", async (c) => {
   const session = await c.var.visit.auth();
   return c.json(pageOf(session), session?.user_id ? 200 : 401);

@@ -12,5 +12,6 @@ export const options = {
 
 export const loginOf = ({ user, ...more }) => ({ user_id: user, ...more });
 export const pageOf = (session) => ({ user: session?.user_id, data: session?.data, filler: "x".repeat(2000) });
+export const ownHeaders = (control = "max-age=0") => ({ Vary: "Accept-Language", "Cache-Control": control });
 export const deviceOf = ({ id, is_current, device }) => ({ id, is_current, ...device });
 export const gate = async ({ gate: url }) => url && (await fetch(url)).text();

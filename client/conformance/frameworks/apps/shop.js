@@ -7,7 +7,7 @@ import { options } from "./settings.js";
 export * from "./settings.js";
 
 export function expressApp() {
-  const app = express().use(compression(), cors({ origin: options.trustedOrigins, credentials: true }), express.json({ limit: "1mb" }));
+  const app = express().use(compression(), cors({ origin: options.trustedOrigins ?? [], credentials: true }), express.json({ limit: "1mb" }));
   return app.get("/static", (_, response) => response.json({}));
 }
 

@@ -5,7 +5,7 @@ import os
 from typing import Any, Dict, Mapping, Optional
 from urllib.request import urlopen
 
-SETTINGS: Dict[str, Any] = json.loads(os.environ["SHOP"])
+SETTINGS: Dict[str, Any] = {"trusted_origins": [], **json.loads(os.environ["SHOP"])}
 
 
 def site() -> Any:
@@ -18,6 +18,10 @@ def site() -> Any:
 
 def page_of(user: Optional[str], data: Optional[Mapping[str, Any]]) -> Dict[str, Any]:
     return {"user": user, "data": data, "filler": "x" * 2000}
+
+
+def own_headers(sent: Any) -> Dict[str, str]:
+    return {"Vary": "Accept-Language", "Cache-Control": sent.get("X-Cache-Control", "max-age=0")}
 
 
 def device_of(session: Any) -> Dict[str, Any]:

@@ -21,7 +21,7 @@ from rest_framework.exceptions import NotAuthenticated
 from rest_framework.permissions import IsAuthenticated
 from rest_framework.response import Response
 from rest_framework.views import exception_handler
-from shop import device_of, gate, page_of
+from shop import device_of, gate, own_headers, page_of
 
 urlpatterns: List[Any] = [path("static", lambda _: JsonResponse({}))]
 
@@ -38,7 +38,7 @@ def page(session: Any, **headers: str) -> Response:
     return Response(page_of(session and session.user_id, session and session.data), headers=headers)
 
 
-route("GET", "me")(lambda request: page(request.user_session, Vary="Accept-Language"))
+route("GET", "me")(lambda request: page(request.user_session, **own_headers(request.headers)))
 route("GET", "account", IsAuthenticated)(lambda request: page(request.auth))
 route("GET", "recent", IsAuthenticated, require_fresh("15m"))(lambda request: page(request.auth))
 route("GET", "strong", IsAuthenticated, require_level("aal2"))(lambda request: page(request.auth))

@@ -7,7 +7,7 @@ from fastapi.middleware.cors import CORSMiddleware
 from fastapi.middleware.gzip import GZipMiddleware
 from fastapi.responses import JSONResponse, StreamingResponse
 from holdfast_client.fastapi import CurrentSession, LoggedIn, LoggedInSession, SessionMiddleware, require_login
-from shop import SETTINGS, device_of, gate, page_of, site
+from shop import SETTINGS, device_of, gate, own_headers, page_of, site
 
 Body = Dict[str, Any]
 
@@ -37,8 +37,8 @@ async def static() -> Body:
 
 
 @app.get("/me")
-async def me(session: CurrentSession, response: Response) -> Body:
-    response.headers["Vary"] = "Accept-Language"
+async def me(session: CurrentSession, request: Request, response: Response) -> Body:
+    response.headers.update(own_headers(request.headers))
     return page(session)
 
 

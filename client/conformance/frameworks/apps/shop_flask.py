@@ -7,7 +7,7 @@ from flask_compress import Compress
 from flask_cors import CORS
 from flask_restx import Api, Resource
 from holdfast_client.flask import SessionManager, current_session, login_required
-from shop import SETTINGS, device_of, gate, page_of, site
+from shop import SETTINGS, device_of, gate, own_headers, page_of, site
 
 app = Flask(__name__, static_folder=None)
 Compress(app)
@@ -31,7 +31,7 @@ def static_page() -> Any:
 
 @route("get", "/me")
 def me() -> Any:
-    return page(), {"Vary": "Accept-Language"}
+    return page(), own_headers(request.headers)
 
 
 @route("get", "/account")

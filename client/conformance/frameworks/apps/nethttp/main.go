@@ -87,8 +87,9 @@ func routes(sessions *web.Sessions) http.Handler {
 			_ = json.NewEncoder(w).Encode(result) // the test notices a missing body
 		})
 	}
-	page := serve(func(w http.ResponseWriter, _ *http.Request, _ request) (any, error) {
+	page := serve(func(w http.ResponseWriter, r *http.Request, _ request) (any, error) {
 		w.Header().Set("Vary", "Accept-Language")
+		w.Header().Set("Cache-Control", r.Header.Get("X-Cache-Control"))
 		return nil, nil
 	})
 	mux := http.NewServeMux()

@@ -1,12 +1,12 @@
 // The shop in Next.js.
-import { deviceOf, gate, loginOf, pageOf } from "../../../settings.js";
+import { deviceOf, gate, loginOf, ownHeaders, pageOf } from "../../../settings.js";
 import { sessions } from "../sessions.js";
 
 const json = (body, headers) => Response.json(body, { headers });
 const page = async () => json(pageOf(await sessions.auth()));
 
 const routes = {
-  "/me": async () => json(pageOf(await sessions.auth()), { Vary: "Accept-Language" }),
+  "/me": async (_, { headers }) => json(pageOf(await sessions.auth()), ownHeaders(headers.get("X-Cache-Control") ?? undefined)),
   async "/account"() {
     const session = await sessions.auth();
     return Response.json(pageOf(session), { status: session?.user_id ? 200 : 401 });
