@@ -41,6 +41,7 @@ class _Wrapped:
 def watch(request: HttpRequest) -> None:
     """Checks the owner of ``request.session`` when the session is loaded."""
     wrappers: dict[str, Callable[..., Any]] = {"load": _load, "aload": _aload, "flush": _flush, "aflush": _flush}
+    wrappers.update(save=_save, asave=_asave)
     for name, wrapper in wrappers.items():
         if hasattr(request.session, name):
             setattr(request.session, name, _Wrapped(request.session, name, partial(wrapper, request)))
@@ -56,6 +57,16 @@ def _load(request: HttpRequest, session: Any, load: Callable[[], dict[str, Any]]
 
 async def _aload(_request: HttpRequest, session: Any, _own: Callable[[], Any]) -> dict[str, Any]:
     return await sync_to_async(session.load)()  # the check may query the database
+
+
+def _save(_request: HttpRequest, session: Any, save: Callable[..., None], *args: Any, **kwargs: Any) -> None:
+    if session.session_key and not any((*args, *kwargs.values())):  # the only argument is must_create
+        session.keys()  # loads it now, because an engine fails if the session loses its key during the save
+    save(*args, **kwargs)
+
+
+async def _asave(_request: HttpRequest, session: Any, _own: Callable[..., Any], *args: Any, **kwargs: Any) -> None:
+    await sync_to_async(session.save)(*args, **kwargs)
 
 
 def _flush(request: HttpRequest, session: Any, flush: Callable[[], Any]) -> Any:

@@ -77,6 +77,17 @@ class OwnerTests(TestCase):
         self.cookies["holdfast"] = frontend_login(self.bob.pk).token
         self.assertEqual(self.send(lambda request: (read(request), request.session["state"])), (None, 1))
 
+    def test_the_next_user_can_save_before_reading(self) -> None:
+        saves = [lambda request: request.session.save()]
+        if hasattr(SessionBase, "asave"):
+            saves.append(lambda request: async_to_sync(request.session.asave)())
+        owners = self.cookies["sessionid"]
+        for save in saves:
+            self.cookies = {"sessionid": owners}
+            key = self.send(lambda request, save=save: save(request) or request.session.session_key)
+            self.assertNotIn(key, (None, owners))
+            self.assertIsNone(self.send(read))
+
     def test_djangos_logout_deletes_a_hidden_session(self) -> None:
         self.send(lambda request: (read(request), logout(request)))
         self.assertEqual(self.cookies, {"holdfast": "", "sessionid": ""})
