@@ -22,7 +22,7 @@ class RequestState:
     is_saving: bool = False  # whether the view has returned, and the middleware saves the session
 
     # The token that the request has sent.
-    found: tuple[UserSession | None, Exception | None] | None = None  # read early for an asynchronous view
+    found: tuple[UserSession | None, Exception | None] | None = None  # read early for a coroutine, or an outage
     has_used_token: bool = False  # whether caches must not share the response
     needs_user: bool = False  # whether REST framework loads the user anyway
     has_stopped_acting: bool = False  # whether the cookie of an impersonation is ignored

@@ -47,6 +47,7 @@ class LazyUserSession:
             raise AttributeError("user_session needs django_holdfast.middleware.SessionMiddleware in MIDDLEWARE")
         session, error = state_of(request).found or find(request)
         if error is not None:
+            state_of(request).found = None, error  # Django's error mail would otherwise wait for the cluster again
             raise error
         token, from_cookie = browser.token_of(request)
         if session and from_cookie and session.token != token:  # an imported token was exchanged for a new one

@@ -102,6 +102,15 @@ class OwnerTests(TestCase):
         self.cookies["holdfast"] = ""
         self.assertIsNone(self.send(read))
 
+    def test_an_outage_is_waited_for_once(self) -> None:
+        def read_twice(request: HttpRequest) -> None:
+            for _ in range(2):
+                self.assertRaises(UnavailableError, read, request)
+
+        with mock.patch("django_holdfast.services.read", side_effect=UnavailableError("unreachable")) as call:
+            self.send(read_twice)
+        self.assertEqual(call.call_count, 1)
+
     def test_a_missing_token_proves_nothing_if_its_cookie_is_narrower(self) -> None:
         self.cookies["holdfast"] = ""
         for cookie, djangos in (
