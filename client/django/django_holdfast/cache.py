@@ -117,6 +117,18 @@ class HoldfastCache(BaseCache):
             self.items.delete(key)  # the old value is outdated
         return bool(is_stored)
 
+    def set_many(
+        self, data: Dict[str, Any], timeout: Any = DEFAULT_TIMEOUT, version: Optional[int] = None
+    ) -> List[str]:
+        """Stores several values, and returns the keys of those that are too large."""
+        failed = [key for key, value in data.items() if not self.set(key, value, timeout, version)]
+        return failed if self._seconds(timeout) > 0 else []
+
+    async def aset_many(
+        self, data: Dict[str, Any], timeout: Any = DEFAULT_TIMEOUT, version: Optional[int] = None
+    ) -> List[str]:
+        return await sync_to_async(self.set_many)(data, timeout, version)
+
     def add(self, key: str, value: Any, timeout: Any = DEFAULT_TIMEOUT, version: Optional[int] = None) -> bool:
         """Stores a value if the key does not exist. If several processes add the same key at once, only one of them
         gets True.

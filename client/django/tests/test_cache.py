@@ -108,6 +108,8 @@ class CacheTests(SimpleTestCase):
         with self.assertLogs("django_holdfast", "WARNING") as logs:
             self.assertFalse(self.cache.set("n", large))
             self.assertEqual(self.cache.get_or_set("n", large), large)
+            self.assertEqual(self.cache.set_many({"n": large, "small": 1}), ["n"])
+        self.assertEqual(self.cache.set_many({"small": 1}, timeout=0), [])
         self.assertIn("the limit is 524288", logs.output[0])
         self.assertNotIn("n", self.cache)
 
