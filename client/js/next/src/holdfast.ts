@@ -197,7 +197,11 @@ export function createHoldfast<Data extends object = AnyData>(options: NextOptio
    */
   const browser = async (): Promise<Browser<Data>> => {
     const inPagesRouter = served.getStore();
-    if (inPagesRouter) return browserOf(inPagesRouter.request, inPagesRouter.response);
+    if (inPagesRouter) {
+      const found = browserOf(inPagesRouter.request, inPagesRouter.response);
+      found.checkOrigin(inPagesRouter.request.method);
+      return found;
+    }
     const [jar, head] = await Promise.all([cookies(), headers()]);
     return application.browser(head, jar);
   };

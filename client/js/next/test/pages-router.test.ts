@@ -3,6 +3,8 @@ import { createHoldfast } from "@holdfast/next";
 import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+import { IncomingMessage, ServerResponse } from "node:http";
+import { Socket } from "node:net";
 import { expect, test } from "vitest";
 import { Browser } from "./browser.js";
 import { Visitor } from "./visitor.js";
@@ -59,4 +61,16 @@ test("updateUser also works where there is no answer that could hold its index: 
   await browser.render(() => updateUser("ada", { plan: "pro" }));
   expect(await browser.render(() => auth())).toMatchObject({ data: { plan: "pro" } });
   expect(await updateUser("ada", { plan: "free" })).toMatchObject({ updated: 1 });
+});
+
+test("the functions reject another origin's write, unless it's trusted", async () => {
+  const headers = { host: "shop.example", origin: "https://id.example", "sec-fetch-site": "cross-site" };
+  const logIn = (method: string, trustedOrigins?: string[]) => {
+    const { withRequest, signIn } = createHoldfast({ client: createTwin(), trustedOrigins });
+    const request = Object.assign(new IncomingMessage(new Socket()), { method, headers });
+    return withRequest(request, new ServerResponse(request), () => signIn({ user_id: "ada" }));
+  };
+  await expect(logIn("POST")).rejects.toMatchObject({ status: 403, code: "cross_origin" });
+  expect(await logIn("POST", ["https://id.example"])).toMatchObject({ user_id: "ada" });
+  expect(await logIn("GET")).toMatchObject({ user_id: "ada" });
 });
