@@ -112,7 +112,9 @@ def find_session() -> Session:
     # The events of a socket share the environment of its handshake, but each has its own request.
     if session.is_socket and KEY not in vars(flask.request):
         vars(flask.request)[KEY] = True
-        session.begin_event()
+        # A logout often closes the socket, and that handler must still learn who has left.
+        if getattr(flask.request, "event", {}).get("message") != "disconnect":
+            session.begin_event()
     return session
 
 

@@ -85,9 +85,9 @@ class SocketTests(unittest.TestCase):
         token = sessions.create("ada", auth={"acr": "aal1"}).token
         handshake = EnvironBuilder(headers=[("Cookie", f"holdfast={token}")]).get_environ()
 
-        def event() -> Any:
+        def event(message: str = "inbox") -> Any:
             with app.request_context(handshake):
-                vars(flask.request)["sid"] = "socket"
+                vars(flask.request).update(sid="socket", event={"message": message})
                 found = current_session.current
                 self.assertIs(current_session.current, found)  # one read per event
                 return found and (found.user_id, found.data, found.auth["acr"])
@@ -97,6 +97,7 @@ class SocketTests(unittest.TestCase):
         sessions.update(token, {"n": 1})
         self.assertEqual(event(), ("ada", {"n": 1}, "aal1"))
         sessions.end(token)
+        self.assertEqual(event("disconnect"), ("ada", {"n": 1}, "aal1"))
         self.assertEqual([event(), event()], [None, None])
 
 
