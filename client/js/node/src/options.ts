@@ -111,7 +111,7 @@ export interface RevokeAllOptions extends WriteOptions {
   wait?: "all" | undefined;
 }
 
-/** Selects events. Without a filter, all events are returned. An undefined filter counts as none; null and "" throw. */
+/** Selects events. Without a filter, all events are returned. null and "" throw. */
 export interface EventFilter {
   /** Omit it for all users. `undefined` throws. */
   userId?: string;

@@ -30,17 +30,19 @@ function merge(head: Headers | ServerResponse, name: string, element: string): v
   "getHeader" in head ? head.setHeader(name, merged) : head.set(name, merged);
 }
 
-const watched = new WeakSet<ServerResponse>();
+/** The cookies for which each response is watched. An application may have several, such as one for its staff. */
+const watched = new WeakMap<ServerResponse, Set<string>>();
 
 /**
  * Calls `keepPrivate` just before the headers are written, because the application or its middleware may replace them
  * until then. `cookie` is the beginning of the names of the session's cookies.
  */
 export function keepPrivateWhenSent(response: ServerResponse, cookie: string, hasToken: boolean): void {
-  if (watched.has(response) || !response.writeHead) {
+  const names = watched.get(response) ?? new Set<string>();
+  if (names.has(cookie) || !response.writeHead) {
     return;
   }
-  watched.add(response);
+  watched.set(response, names.add(cookie));
   const writeHead = response.writeHead as (...all: unknown[]) => ServerResponse;
   response.writeHead = (...all: unknown[]) => {
     const given = all.at(-1);

@@ -151,3 +151,11 @@ test.each<[sent: string, set: string, expected: string]>([
   await expect(sessions.visit(request, { response }).accessToken()).rejects.toThrow();
   expect(response.writeHead(200, { "Cache-Control": set }).getHeader("Cache-Control")).toBe(expected);
 });
+
+test("a response is private if the second of an application's two cookies has a token", async () => {
+  const cookie = `staff=${(await twin.create({ user_id: "ada" })).token}`;
+  const request = Object.assign(new IncomingMessage(new Socket()), { method: "GET", headers: { cookie } });
+  const response = new ServerResponse(request);
+  for (const name of ["shop", "staff"]) await site({ name }).visit(request, { response }).auth();
+  expect(response.writeHead(200).getHeader("Cache-Control")).toBe("private");
+});
