@@ -58,7 +58,12 @@ async function openTabs(email: string): Promise<{ visitor: Visitor; tabs: [Page,
   await vi.waitUntil(() => streams.size === 0, eventually);
   const { visitor, page } = await Visitor.customer(email);
   const tabs: [Page, Page] = [page, await visitor.context.newPage()];
-  for (const tab of tabs) await tab.goto(`http://localhost:${appPort}/account`);
+  // The first tab reads the session once its stream is open. A later read would notice a test's change by itself.
+  await Promise.all([
+    page.waitForResponse(`http://localhost:${appPort}/api/session`),
+    page.goto(`http://localhost:${appPort}/account`),
+  ]);
+  await tabs[1].goto(`http://localhost:${appPort}/account`);
   const token = async () => (await visitor.context.cookies()).find(({ name }) => name === "holdfast")!.value;
   return { visitor, tabs, token };
 }
