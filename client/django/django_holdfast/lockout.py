@@ -15,6 +15,7 @@ from typing import Any, Callable, Collection
 
 from django.apps import apps
 from django.contrib.auth import get_user_model
+from django.contrib.auth.hashers import is_password_usable
 from django.core.exceptions import ImproperlyConfigured
 from django.db import transaction
 from django.db.models import signals
@@ -59,11 +60,15 @@ def _before_save(instance: Any, raw: bool, using: str, update_fields: Collection
     has_new_password = "password" not in unsaved and state.get("_holdfast_new_password", False)
     is_inactive = "is_active" not in unsaved and not getattr(instance, "is_active", True)
     saves_id = _may_change_id(instance, update_fields)
-    stored = _stored(instance, using) if has_new_password or is_inactive or saves_id else None
+    is_unusable = "password" not in unsaved and not is_password_usable(state.get("password") or "")
+    stored = _stored(instance, using) if has_new_password or is_inactive or saves_id or is_unusable else None
+    # Only the loss of a real password counts, because some sites call set_unusable_password() at each login.
+    if is_unusable and stored and stored.password and is_password_usable(stored.password):
+        has_new_password = True
     if has_new_password and not is_inactive:
         _require_cluster(stored)
     if has_new_password:
-        del state["_holdfast_new_password"]  # only now, so that a second save after an outage still locks out
+        state.pop("_holdfast_new_password", None)  # only now, so that a second save after an outage still locks out
     if has_new_password or is_inactive:
         state["_holdfast_lockout"] = stored, is_inactive
     if saves_id:

@@ -40,6 +40,16 @@ def change_password(user: Any, **options: Any) -> None:
     user.save(**options)
 
 
+def disable_password(user: Any, **options: Any) -> None:
+    user.set_unusable_password()
+    user.save(**options)
+
+
+def with_stored_password(user: Any, password: str) -> Any:
+    User.objects.filter(pk=user.pk).update(password=password)
+    return user
+
+
 def deactivate(user: Any, **options: Any) -> None:
     user.is_active = False
     user.save(**options)
@@ -78,6 +88,7 @@ class LockoutTests(SharedTestCase):
             "password": change_password,
             "password, saved later": lambda user: (change_password(user, update_fields=["email"]), user.save()),
             "password of a proxy": lambda user: change_password(Customer.objects.get(pk=user.pk)),
+            "unusable password": disable_password,
             "deactivation": deactivate,
             "deletion": User.delete,
             "deletion of proxies": lambda user: Customer.objects.filter(pk=user.pk).delete(),
@@ -86,7 +97,9 @@ class LockoutTests(SharedTestCase):
             "save": User.save,
             "unsaved password": lambda user: change_password(user, update_fields=["email"]),
             "unsaved deactivation": lambda user: deactivate(user, update_fields=["email"]),
-            "unusable password": lambda user: (user.set_unusable_password(), user.save()),
+            "unsaved unusable password": lambda user: disable_password(user, update_fields=["email"]),
+            "unusable password at each login": lambda user: disable_password(with_stored_password(user, "!old")),
+            "unusable password after get_or_create": lambda user: disable_password(with_stored_password(user, "")),
             "hash upgrade": upgrade_hash,
             "fixture": load_fixture,
             "rollback": roll_back,
