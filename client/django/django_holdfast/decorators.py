@@ -8,6 +8,9 @@ They need :class:`.middleware.SessionMiddleware`. Without a session with a token
 403, and the body tells the frontend with which ``max_age`` and ``acr_values`` the user has to log in again. Then call
 :meth:`.services.SessionService.step_up`.
 
+They check the token session, so a view never gets another person as ``request.user``. If Django's login is another
+user's, the status is 403, or ``request.user`` is anonymous if nothing has read it before.
+
 All three refuse staff who acts for the user. For class-based views of REST framework there is ``permissions``.
 """
 
@@ -15,8 +18,9 @@ from functools import wraps
 from typing import Any, Callable, Optional
 
 from django.http import HttpRequest, HttpResponse
+from django.utils.functional import SimpleLazyObject, empty
 
-from . import browser
+from . import browser, users
 from .requirements import Duration, Requirement, fresh, level, respond
 
 try:
@@ -71,4 +75,31 @@ def _refuse(requirement: Requirement, request: HttpRequest) -> Optional[HttpResp
         response["WWW-Authenticate"] = "Session"
         return response
     refusal = requirement.refusal(session)
-    return None if refusal is None else respond(refusal)
+    return _exclude_other_user(request, session.user_id) if refusal is None else respond(refusal)
+
+
+def _exclude_other_user(request: HttpRequest, user_id: str) -> Optional[HttpResponse]:
+    """Keeps one user's token from vouching for another's Django login, without reading a login that nothing uses."""
+
+    def is_other(user: Any) -> bool:
+        return getattr(user, "is_authenticated", False) and not (users.has_id(user) and users.id_of(user) == user_id)
+
+    def hide_other(user: Any) -> Any:
+        from django.contrib.auth.models import AnonymousUser  # needs the loaded apps
+
+        return AnonymousUser() if is_other(user) else user
+
+    async def own_auser() -> Any:
+        return hide_other(await auser())
+
+    user: Any = getattr(request, "user", None)
+    auser: Any = getattr(request, "auser", None)
+    is_unread = isinstance(user, SimpleLazyObject) and user._wrapped is empty
+    if is_other(getattr(request, "_acached_user", None) if is_unread else user):
+        text = "This browser is logged in as two different users. Log out, and log in again."
+        return HttpResponse(text, status=403, content_type="text/plain")
+    if is_unread:
+        request.user = SimpleLazyObject(lambda: hide_other(user))
+    if is_unread and auser:
+        request.auser = own_auser
+    return None

@@ -3,8 +3,12 @@
 import json
 from datetime import datetime, timedelta, timezone
 from typing import Any, Dict
+from unittest import mock
 
+import django
 from asgiref.sync import async_to_sync
+from django.contrib.auth.middleware import AuthenticationMiddleware
+from django.contrib.auth.models import AnonymousUser, User
 from django.http import HttpResponse
 from django.test import RequestFactory, SimpleTestCase
 from rest_framework.authentication import BaseAuthentication
@@ -114,6 +118,35 @@ class RequirementTests(SimpleTestCase):
             request.user_session = shown
             answer = view(request)
             self.assertEqual((answer.status_code, answer["WWW-Authenticate"]), (401, "Session"))
+
+    def test_a_view_never_gets_another_user_than_the_checked_one(self) -> None:
+        def call(view: Any, user: Any, before: Any = id) -> Any:
+            request = RequestFactory().get("/")
+            request.session, request.user_session = {}, session(user_id="7", auth={"time": NOW.isoformat()})
+            AuthenticationMiddleware(view).process_request(request)
+            with mock.patch("django.contrib.auth.get_user", return_value=user) as get_user:
+                with mock.patch("django.contrib.auth.aget_user", mock.AsyncMock(return_value=user), create=True):
+                    before(request)
+                    answer = decorators.require_fresh("15m")(view)(request)
+            return answer.status_code, answer.content if answer.status_code == 200 else None, get_user.called
+
+        async def read_async(request: Any) -> Any:
+            return await request.auser()
+
+        readers = [lambda request: request.user.pk]
+        if django.VERSION >= (5, 0):
+            readers.append(lambda request: async_to_sync(read_async)(request).pk)
+        for read in readers:
+
+            def view(request: Any, read: Any = read) -> HttpResponse:
+                return HttpResponse(str(read(request)))
+
+            for before in (id, read):  # login_required reads the user before the decorator runs
+                self.assertEqual(call(view, User(pk=7), before)[:2], (200, b"7"))
+                self.assertEqual(call(view, AnonymousUser(), before)[:2], (200, b"None"))
+            self.assertEqual(call(view, User(pk=8), read)[:2], (403, None))
+            self.assertEqual(call(view, User(pk=8))[:2], (200, b"None"))
+        self.assertEqual(call(lambda _: HttpResponse(), User(pk=8)), (200, b"", False))  # costs no read
 
     def test_a_refused_call_is_no_fault_of_the_site(self) -> None:
         middleware = SessionMiddleware(lambda request: HttpResponse())
