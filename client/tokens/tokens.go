@@ -43,7 +43,7 @@ type Config struct {
 	Audience string
 	// Issuer is the value of the nodes' flag --token-issuer. Default: "holdfast".
 	Issuer string
-	// Refused answers requests without a valid token. Default: status 401.
+	// Refused answers requests without a user's valid token. Default: status 401.
 	Refused http.Handler
 }
 
@@ -104,7 +104,8 @@ func (v *Verifier) Verify(ctx context.Context, token string) (*Claims, error) {
 
 type contextKey struct{}
 
-// Handler accepts only requests with a valid token in the header "Authorization: Bearer …".
+// Handler accepts only requests with a user's valid token in the header "Authorization: Bearer …". It rejects a guest's
+// token, because a query for an empty user ID may select everyone's rows. To serve guests, call Verify.
 func (v *Verifier) Handler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
@@ -113,7 +114,7 @@ func (v *Verifier) Handler(next http.Handler) http.Handler {
 		}
 		claims, err := v.Verify(r.Context(), strings.TrimSpace(token))
 		switch {
-		case errors.Is(err, ErrInvalid):
+		case errors.Is(err, ErrInvalid), err == nil && claims.UserID == "":
 			v.config.Refused.ServeHTTP(w, r)
 		case err != nil:
 			slog.ErrorContext(r.Context(), "a short token cannot be verified", "error", err)
@@ -127,7 +128,7 @@ func (v *Verifier) Handler(next http.Handler) http.Handler {
 
 func refused(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("WWW-Authenticate", `Bearer error="invalid_token"`)
-	http.Error(w, "This request needs a valid token for this service.", http.StatusUnauthorized)
+	http.Error(w, "This request needs a logged-in user's valid token for this service.", http.StatusUnauthorized)
 }
 
 // FromContext returns the claims of a request that came through Verifier.Handler, or nil.

@@ -9,6 +9,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"reflect"
 	"strings"
@@ -79,6 +81,25 @@ func TestVerify_AcceptsOnlyValidTokens(t *testing.T) {
 				t.Errorf("got  %+v\nwant %+v", got, want.claims())
 			}
 		})
+	}
+}
+
+func TestHandler_AcceptsOnlyUsers(t *testing.T) {
+	all := readCases(t)
+	verifier := all.verifier(func(context.Context) (json.RawMessage, error) { return all.JWKS, nil })
+	verifier.config.Refused = http.HandlerFunc(refused)
+	handler := verifier.Handler(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	for _, each := range all.Tokens {
+		want := http.StatusUnauthorized
+		if each.Valid && strings.Contains(string(each.Claims), `"sub"`) {
+			want = http.StatusOK
+		}
+		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/", nil)
+		r.Header.Set("Authorization", "Bearer "+each.Token)
+		handler.ServeHTTP(w, r)
+		if w.Code != want {
+			t.Errorf("%s: got status %d, want %d", each.Name, w.Code, want)
+		}
 	}
 }
 

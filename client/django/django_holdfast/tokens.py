@@ -196,16 +196,20 @@ def bearer(request: HttpRequest) -> str:
 
 
 def token_required(view: Callable[..., Any]) -> Callable[..., Any]:
-    """Accepts only requests with a valid short token, and stores it as ``request.short_token``. Use it for synchronous
-    views that browsers call without cookies: it exempts them from the check of the CSRF token.
+    """Accepts only requests with a user's valid short token, and stores it as ``request.short_token``. Use it for
+    synchronous views that browsers call without cookies: it exempts them from the check of the CSRF token.
+
+    To serve guests too, call ``get_verifier().verify(bearer(request))`` instead.
     """
 
     @wraps(view)
     def checked(request: HttpRequest, *args: Any, **kwargs: Any) -> Any:
         try:
             request.short_token = get_verifier().verify(bearer(request))
+            if request.short_token.user_id is None:
+                raise InvalidToken("the token is a guest's")
         except InvalidToken:
-            response = HttpResponse("This request needs a valid token.", status=401, content_type="text/plain")
+            response = HttpResponse("This request needs a user's valid token.", status=401, content_type="text/plain")
             response["WWW-Authenticate"] = 'Bearer error="invalid_token"'
             return response
         except HoldfastError as error:

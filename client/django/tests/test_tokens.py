@@ -125,7 +125,8 @@ class ViewTests(SimpleTestCase):
         for scheme in ("Bearer", "bearer"):
             request = RequestFactory().post("/", HTTP_AUTHORIZATION=f"{scheme} {VALID}")
             self.assertEqual(view(request).content, b"auth0|ada")
-        for headers in ({}, self.headers("expired"), {"HTTP_AUTHORIZATION": f"Session {VALID}"}):
+        guest = self.headers("an anonymous session")
+        for headers in ({}, guest, self.headers("expired"), {"HTTP_AUTHORIZATION": f"Session {VALID}"}):
             answer = view(RequestFactory().get("/", **headers))
             self.assertEqual((answer.status_code, answer["WWW-Authenticate"]), (401, 'Bearer error="invalid_token"'))
 

@@ -13,11 +13,17 @@ export interface WithToken<Data extends object = AnyData> {
 /**
  * Returns a middleware for Express, Connect and `http.createServer` that rejects requests without a valid short token
  * in the header `Authorization: Bearer …`. The claims of the token are then in `request.auth`.
+ *
+ * It rejects a guest's token too, because a query for an undefined `sub` may select everyone's rows. To serve guests,
+ * call `verifier.verify`.
  */
 export function requireToken(verifier: Verifier<any>): Middleware {
   return async (request: IncomingMessage, response: ServerResponse, next) => {
     try {
       const auth = await verifier.verify(request);
+      if (!auth.sub) {
+        throw new HoldfastError({ code: "token_invalid", status: 401, detail: "the token is a guest's: log in first" });
+      }
       Object.assign(request, { auth } satisfies WithToken);
     } catch (error) {
       return error instanceof HoldfastError ? reply(response, refusal(error)) : next(error);

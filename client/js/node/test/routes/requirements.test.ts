@@ -121,7 +121,9 @@ test("another service recognizes the user by a short token", async () => {
   const call = (Authorization: string) =>
     service(new globalThis.Request(`${shop}/orders`, { headers: { Authorization } }));
   expect(await (await call(`Bearer ${token}`)).json()).toEqual({ sub: "ada", data: { plan: "free" } });
-  for (const wrong of ["", `Session ${token}`, `Bearer ${token}x`]) {
+  const guest = await twin.session((await twin.create()).token).shortToken({ audience: "orders" });
+  expect(await orders.verify(guest.token)).not.toHaveProperty("sub");
+  for (const wrong of ["", `Session ${token}`, `Bearer ${token}x`, `Bearer ${guest.token}`]) {
     const answer = await call(wrong);
     expect([answer.status, answer.headers.get("www-authenticate")]).toEqual([401, 'Bearer error="invalid_token"']);
   }
