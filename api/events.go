@@ -17,7 +17,7 @@ func (s *Server) ownEvents(c *request.Call) error {
 	if err != nil {
 		return err
 	}
-	req := session.ListEvents{UserID: access.UserID, TenantID: s.eventTenant(access), Consistency: session.Consistency{AtLeast: view.Index}}
+	req := session.ListEvents{UserID: access.UserID, TenantID: eventTenant(c, access), Consistency: session.Consistency{AtLeast: view.Index}}
 	if req.UserID == "" {
 		req.Session = view.Session.ID
 	}
@@ -29,8 +29,8 @@ func (s *Server) ownEvents(c *request.Call) error {
 
 // eventTenant returns the only tenant whose events the caller may read, or "" if there is no such limit. Events don't say
 // whether their session was confined. So if any session may be, users get only the events of their own tenant.
-func (s *Server) eventTenant(a session.Access) string {
-	if a.AllUsers || s.cfg.Keys == nil || !s.cfg.Keys.AnyLimited() {
+func eventTenant(c *request.Call, a session.Access) string {
+	if a.AllUsers || len(c.KeyedTenants()) == 0 {
 		return a.TenantID
 	}
 	return cmp.Or(a.Home, session.NoTenant)
@@ -128,6 +128,7 @@ func appendEvent(c *request.Call, dst []byte, e *session.Event) []byte {
 	dst = append(dst, '"')
 	dst = appendOptional(append(dst, `,"user_id":`...), e.UserID)
 	dst = appendOptional(append(dst, `,"tenant_id":`...), e.TenantID)
+	dst = appendTenantHasKey(c, dst, &session.Session{TenantID: e.TenantID})
 	dst = strconv.AppendUint(append(dst, `,"version":`...), e.Version, 10)
 	dst = appendOptional(append(dst, `,"reason":`...), e.Reason)
 	if e.Store != "" {

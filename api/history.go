@@ -24,7 +24,14 @@ func (s *Server) history(c *request.Call) error {
 	if access.AllUsers && req.UserID == "" {
 		return session.ErrInvalidRequest.With("the parameter user_id is missing")
 	}
-	req.TenantID, req.Consistency = s.eventTenant(access), at
+	tenant, err := tenantFilter(c)
+	if err != nil {
+		return err
+	}
+	if req.Person, err = personInQuery(c, tenant); err != nil {
+		return err
+	}
+	req.TenantID, req.Consistency = eventTenant(c, access), at
 	page, err := s.services.Events.History(c.Ctx, req)
 	if err != nil {
 		return err

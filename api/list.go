@@ -29,6 +29,9 @@ func (s *Server) list(c *request.Call) error {
 	if !access.AllUsers && req.TenantID != "" {
 		return session.ErrForbidden.With("the sessions of a tenant need a service key without Holdfast-Session")
 	}
+	if access.Person, err = personInQuery(c, req.TenantID); err != nil {
+		return err
+	}
 	if req.UserID, err = access.User(req.UserID); err != nil {
 		return err
 	}
@@ -42,7 +45,7 @@ func (s *Server) list(c *request.Call) error {
 	if err != nil {
 		return err
 	}
-	owned, err := s.ownedItems(c, req.UserID, page.Index)
+	owned, err := s.ownedItems(c, req.UserID, access.Person, page.Index)
 	if err != nil {
 		return err
 	}
@@ -92,7 +95,7 @@ func (s *Server) search(c *request.Call) error {
 func (s *Server) readPage(c *request.Call, req session.List, access session.Access) (session.Page, error) {
 	req.Caller = &access
 	page, err := s.sessions.List(c.Ctx, req)
-	if s.eventTenant(access) != "" { // the user ID's total includes other tenants
+	if eventTenant(c, access) != "" || access.Person.Rest { // the user ID's total includes other tenants
 		page.Total = 0
 	}
 	if access.TenantID == session.NoTenant || access.TenantID != "" && req.UserID != "" { // a user's index spans all tenants

@@ -22,6 +22,7 @@ func appendSession(c *request.Call, dst []byte, x *session.Session, now session.
 	dst = appendOptional(dst, x.UserID)
 	dst = append(dst, `,"tenant_id":`...)
 	dst = appendOptional(dst, x.TenantID)
+	dst = appendTenantHasKey(c, dst, x)
 	if c.IsSupport() {
 		dst = append(dst, `,"data":{},"data_hidden":true`...)
 	} else {

@@ -30,6 +30,8 @@ type Sessions interface {
 	operator.Sessions
 	// ListUsers finds users by the beginning of their ids.
 	ListUsers(ctx context.Context, q session.ListUsers) (session.UserPage, error)
+	// EachOfUser calls fn for each live session of a user, newest first.
+	EachOfUser(ctx context.Context, user string, at session.Consistency, fn func(*session.Session)) error
 	// TenantsLike returns the tenants with sessions whose ids look like the given one.
 	TenantsLike(ctx context.Context, id string, at session.Consistency) ([]string, error)
 	// Patch changes one session: its data, by a merge patch, or its label. If the caller has no access to the session,

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 
@@ -29,6 +30,7 @@ var supportCases = map[string]struct {
 	"DELETE /api/sessions/by-id/:id/":    {"/api/sessions/by-id/ID/", "", 204},
 	"POST /api/sessions/search/":         {"/api/sessions/search/", `{"emails":["u1@example.com"]}`, 200},
 	"GET /api/users/":                    {"/api/users/?prefix=u1", "", 200},
+	"GET /api/people/":                   {"/api/people/?user_id=u1", "", 200},
 	"GET /api/tenants/":                  {"/api/tenants/?like=Acme", "", 200},
 	"GET /api/events/":                   {"/api/events/?user_id=u1", "", 200},
 	"GET /api/history/":                  {"/api/history/?user_id=u1", "", 200},
@@ -65,7 +67,7 @@ func TestStaff_SupportUsesOnlyAllowedRoutes(t *testing.T) {
 				if strings.Contains(strings.ReplaceAll(a.Body, `"data":{},"data_hidden":true`, ""), `"data`) || strings.Contains(a.Body, "private") || strings.Contains(a.Body, "hfs_") {
 					t.Errorf("the answer reveals too much: %s", a.Body)
 				}
-				if rt.Method == "GET" && !strings.Contains(a.Body, n.Phone.ID) && rt.Path != "/api/users/" && rt.Path != "/api/tenants/" {
+				if rt.Method == "GET" && !strings.Contains(a.Body, n.Phone.ID) && !slices.Contains([]string{"/api/users/", "/api/people/", "/api/tenants/"}, rt.Path) {
 					t.Errorf("the answer is %s", a.Body)
 				}
 			})

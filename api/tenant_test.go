@@ -84,6 +84,7 @@ var tenantCases = map[string]struct {
 	"deleteSessionByID":     {path: "/api/sessions/by-id/ID/", status: 404},
 	"searchSessions":        {path: "/api/sessions/search/", body: `{"emails":["u1@example.com"]}`, status: 200},
 	"listUsers":             {path: "/api/users/?prefix=u&tenant_id=globex", status: 403},
+	"listPeople":            {path: "/api/people/?user_id=u1", status: 403},
 	"listTenants":           {path: "/api/tenants/?like=Globex", status: 403},
 	"createToken":           {path: "/api/tokens/", headers: "Holdfast-Session: SESSION", body: `{"audience":"a"}`, status: 401},
 	"listItems":             {path: "/api/items/globex/", status: 403},
@@ -190,14 +191,14 @@ func TestToken_ReadsEventsOfAllTenantsWithoutLimitedKeys(t *testing.T) {
 // of its own, which is "live", "ended", or "foreign". It returns the responses, without the values that are new each time.
 func (n *tenantNode) transcript(key, tenant, state string) map[string][]string {
 	varying := regexp.MustCompile(`[\w.-]{22,}|\d[\d:TZ.-]{3,}|"(index|next)":[^,}]*|` +
-		`,\\?"(tenant_id|confined|items_hidden|total|searched_\w+)\\?":[^,}]*`) // these depend on the key's limit, as documented
+		`,\\?"(tenant_id|tenant_has_key|tenants|confined|items_hidden|total|searched_\w+)\\?":[^,}]*`) // these depend on the key's limit, as documented
 	all := make(map[string][]string)
 	for _, path := range tenantDocument().Paths.InMatchingOrder() {
 		operations := tenantDocument().Paths.Value(path).Operations()
 		for _, method := range slices.Sorted(maps.Keys(operations)) {
 			name := operations[method].OperationID
 			c := tenantCases[name]
-			if !strings.HasPrefix(path, "/api/") || slices.Contains([]string{"getStats", "listAudit", "listTenants"}, name) {
+			if !strings.HasPrefix(path, "/api/") || slices.Contains([]string{"getStats", "listAudit", "listPeople", "listTenants"}, name) {
 				continue // limited keys can't use it
 			}
 			token, id := n.Login(`{"user_id":"` + name + `","tenant_id":"` + tenant + `"}`)

@@ -1,6 +1,8 @@
 package api
 
 import (
+	"cmp"
+	"encoding/json"
 	"errors"
 	"slices"
 
@@ -18,27 +20,22 @@ func (s *Server) invalidateAll(c *request.Call) error {
 		return session.ErrSessionInvalid
 	}
 	wait, err := waitParam(c)
-	if err != nil {
+	if err = cmp.Or(err, c.NoTenantInQuery("send tenant_id in the JSON body")); err != nil {
 		return err
 	}
 	body, err := c.ReadBody(false)
 	if err != nil {
 		return err
 	}
-	req, keepID, err := parseInvalidateAll(body)
+	req, err := parseInvalidateAll(c, body)
 	if err != nil {
-		return err
-	}
-	if !c.Caller.ValidToken && req.KeepCurrent {
-		return session.ErrInvalidRequest.With("the field \"keep_current\" needs a session token, which identifies the current session")
-	}
-	if req.Keep, err = keptSession(c, keepID); err != nil {
 		return err
 	}
 	req.Actor = c.Actor()
 	if req.Idempotency, err = c.Idempotency(body); err != nil {
 		return err
 	}
+	reached := s.reachedTenants(c, &req)
 	outcome, err := s.sessions.RevokeUser(c.Ctx, req)
 	if err != nil {
 		return err
@@ -49,16 +46,16 @@ func (s *Server) invalidateAll(c *request.Call) error {
 		}
 		c.ClearToken()
 	}
-	owned, err := s.ownedItems(c, req.UserID, outcome.Index)
+	owned, err := s.ownedItems(c, req.UserID, req.Person, outcome.Index)
 	if err != nil { // an error would suggest that the sessions have not ended
 		c.Log().Warn("could not look for the items of a user who was logged out", "error", err, "request_id", c.ID)
 	}
-	return c.RespondCount("revoked", outcome, append(owned, c.AwaitNodes(outcome.Index, wait)...))
+	return c.RespondCount("revoked", outcome, slices.Concat(reached, owned, c.AwaitNodes(outcome.Index, wait)))
 }
 
 // ownedItems returns the JSON fields that tell a key where a user owns unlinked items, because a framework may keep logins in them.
 // Items have no tenant, so a limited key learns only about its own namespaces, and always that others are hidden.
-func (s *Server) ownedItems(c *request.Call, user string, since session.Index) (fields []byte, err error) {
+func (s *Server) ownedItems(c *request.Call, user string, person session.Person, since session.Index) (fields []byte, err error) {
 	if !c.Caller.KeyAlone() || user == "" {
 		return nil, nil
 	}
@@ -67,19 +64,40 @@ func (s *Server) ownedItems(c *request.Call, user string, since session.Index) (
 		fields = []byte(`,"items_hidden":true`)
 		names = slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(c.Caller.Key.Namespaces, name) })
 	}
+	foreign := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !person.IsForeign(name) })
+	if len(foreign) > 0 {
+		fields = request.AppendTexts(append(fields, `,"foreign_namespaces":`...), foreign)
+		names = slices.DeleteFunc(names, person.IsForeign)
+	}
 	if len(names) == 0 {
 		return fields, err
 	}
 	return request.AppendTexts(append(fields, `,"item_namespaces":`...), names), nil
 }
 
-// parseInvalidateAll parses the body. The result keepID is nil without the member "keep_id".
-func parseInvalidateAll(body []byte) (req session.RevokeUser, keepID *string, err error) {
-	err = request.ReadObject(body, request.Members{"keep_current": &req.KeepCurrent, "keep_id": &keepID, "user_id": &req.UserID})
-	if err == nil {
-		err = session.ValidUserID(req.UserID)
+// parseInvalidateAll parses the body.
+func parseInvalidateAll(c *request.Call, body []byte) (req session.RevokeUser, err error) {
+	var keepID *string
+	var tenant string
+	var hasKey *bool
+	err = request.ReadObject(body, request.Members{
+		"keep_current": &req.KeepCurrent, "keep_id": &keepID, "user_id": &req.UserID, "tenant_id": request.Limiting(&tenant),
+		"tenant_has_key": func(_ string, value json.RawMessage) error {
+			hasKey = new(string(value) != "false") // personOf rejects everything else, including null
+			return nil
+		},
+	})
+	if err = cmp.Or(err, session.ValidUserID(req.UserID)); err != nil {
+		return req, err
 	}
-	return req, keepID, err
+	if !c.Caller.ValidToken && req.KeepCurrent {
+		return req, session.ErrInvalidRequest.With("the field \"keep_current\" needs a session token, which identifies the current session")
+	}
+	if req.Person, err = personOf(c, tenant, hasKey); err != nil {
+		return req, err
+	}
+	req.Keep, err = keptSession(c, keepID)
+	return req, err
 }
 
 // keptSession returns the id in the member "keep_id", or zero without one.
@@ -121,7 +139,7 @@ func (s *Server) patchUser(c *request.Call) error {
 	if user == "" {
 		return session.ErrInvalidRequest.With("the parameter user_id is missing")
 	}
-	if err := errors.Join(session.ValidUserID(user), c.NoIfMatch()); err != nil {
+	if err := errors.Join(session.ValidUserID(user), c.NoIfMatch(), c.NoTenantInQuery("use that tenant's key")); err != nil {
 		return err
 	}
 	if c.Caller.HasToken && !c.Caller.ValidToken {

@@ -656,6 +656,8 @@ paths:
             curl "$HOLDFAST/api/history/?user_id=ada&limit=1" -H "Authorization: Bearer $KEY"
       parameters:
         - {name: user_id, in: query, schema: {type: string, maxLength: 256}, description: "Only this user's."}
+        - {name: tenant_id, in: query, schema: {type: string, minLength: 1, maxLength: 256}, description: "Only this tenant's. Needs a key without `Holdfast-Session`."}
+        - {name: tenant_has_key, in: query, schema: {type: boolean, enum: [false]}, description: "Only those outside the tenants that have or had a key. Needs a key without a tenant."}
         - {name: session_id, in: query, schema: {type: string}, description: "In the same form as the ID of `/api/sessions/by-id/{id}/`."}
         - {name: cursor, in: query, schema: {type: string}, description: "The `next` field of the previous page."}
         - {$ref: "#/components/parameters/EventLimit"}
@@ -906,6 +908,7 @@ paths:
       parameters:
         - {name: user_id, in: query, schema: {type: string, maxLength: 256}, description: "Only this user's."}
         - {name: tenant_id, in: query, schema: {type: string, maxLength: 256}, description: "Only this tenant's."}
+        - {name: tenant_has_key, in: query, schema: {type: boolean, enum: [false]}, description: "Only those outside the tenants that have or had a key. Needs a key without a tenant."}
         - {name: email, in: query, schema: {type: string, minLength: 1}, description: "The session's whole `email`, ignoring the case of ASCII letters. Send `+` as `%2B`."}
         - {name: name, in: query, schema: {type: string, minLength: 1}, description: "The session's whole login `name`, ignoring the case of ASCII letters."}
         - {name: search, in: query, schema: {type: string, minLength: 1}, description: "A part of `user_id`, `email`, or `name`, ignoring case, accents, and spaces. Nodes up to release 0.7.0 ignore it, and send no `searched_to`."}
@@ -944,6 +947,7 @@ paths:
                       The number of sessions on all pages, if the node knows it: without `tenant_id` or a
                       filter, and for a user, only if no key is limited to a tenant. It may include sessions that have just expired.
                   item_namespaces: {type: array, items: {type: string}, description: "For a key that names a user: up to 1,000 namespaces in which that user owns unlinked items, which may be a framework's logins. They aren't listed. A limited key sees only its own namespaces."}
+                  foreign_namespaces: {type: array, items: {type: string}, description: "With `tenant_id` or `tenant_has_key`: namespaces that `item_namespaces` omits, because only other tenants' keys have them."}
                   items_hidden: {const: true, description: "Present whenever a limited key names a user, because that user may own items in other namespaces."}
                   searched_to:
                     type: string
@@ -1108,6 +1112,52 @@ paths:
                         last_login: {type: string, format: date-time, description: When the newest session began. Absent without live sessions.}
                   next: {type: string, description: "Pass it with the next request to get the next page."}
         default: {$ref: "#/components/responses/Problem"}
+  /api/people/:
+    get:
+      operationId: listPeople
+      tags: [users]
+      summary: Find the people who have a user ID.
+      description: |
+        Needs a service or support key without a tenant and without `Holdfast-Session`. A person is a user ID in a tenant that has or had
+        a tenant key. All other sessions and events of that ID belong to one more person. To select one of them in a list, a history, or
+        a logout, send their `tenant_id`, or false as `tenant_has_key`.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl "$HOLDFAST/api/people/?user_id=ada" -H "Authorization: Bearer $KEY"
+      security: [{bearer: []}]
+      parameters:
+        - {name: user_id, in: query, required: true, schema: {type: string, minLength: 1, maxLength: 256}}
+        - {$ref: "#/components/parameters/Consistency"}
+        - {$ref: "#/components/parameters/ConsistencyQuery"}
+        - {$ref: "#/components/parameters/Index"}
+      responses:
+        "200":
+          description: The people who have a live session, or one of the ID's newest 1,000 events. Without tenant keys, the list is empty.
+          headers:
+            Holdfast-Index: {$ref: "#/components/headers/Index"}
+            Holdfast-Node: {$ref: "#/components/headers/Node"}
+            Holdfast-Request-ID: {$ref: "#/components/headers/RequestID"}
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [people]
+                additionalProperties: false
+                properties:
+                  people:
+                    type: array
+                    items:
+                      type: object
+                      required: [tenant_has_key, sessions]
+                      additionalProperties: false
+                      properties:
+                        tenant_has_key: {type: boolean, description: "False for the person outside the tenants with keys."}
+                        tenant_id: {type: string, description: "Present if `tenant_has_key` is true."}
+                        sessions: {type: integer, minimum: 0, description: "The number of live sessions."}
+                        name: {type: string, description: "From the newest session that has a name or an address."}
+                        email: {type: string, description: "From the same session."}
+        default: {$ref: "#/components/responses/Problem"}
   /api/tenants/:
     get:
       operationId: listTenants
@@ -1160,6 +1210,9 @@ paths:
         `--max-staleness`. After 14 seconds, the call returns anyway and lists the unconfirmed nodes in `missing`. Each node rejects all of
         the sessions at the same moment. If there are more than 256, their events follow over several seconds.
 
+        A key without `Holdfast-Session` can log out one person of `/api/people/` with `tenant_id` or `tenant_has_key`. That
+        still blocks all earlier logins of the ID. Below feature level 10, it gets `upgrade_pending` if somebody else has a session.
+
         With a tenant key or a `confined` session, only the user's sessions in that tenant end, one at a time. Login JWTs then stay valid.
         Any other token or JWT spares the `confined` sessions of other tenants, from feature level 10 on. If there are some, the user's own
         sessions also end one at a time. After 503 `outcome_unknown`, some sessions may be left, so send the request again.
@@ -1185,6 +1238,8 @@ paths:
               properties:
                 keep_current: {type: [boolean, "null"], description: "Keep the session whose token the request carries."}
                 keep_id: {type: [string, "null"], description: The ID of the session to keep.}
+                tenant_id: {type: string, minLength: 1, maxLength: 256, description: "End only the sessions in this tenant."}
+                tenant_has_key: {const: false, description: "End only the sessions outside the tenants that have or had a key."}
                 user_id: {type: [string, "null"], maxLength: 256, description: "The user's ID."}
       responses:
         "200":
@@ -1203,7 +1258,10 @@ paths:
                 properties:
                   revoked: {type: integer, minimum: 0, description: "The number of revoked sessions."}
                   index: {type: integer, minimum: 0, description: "The log index of the change."}
+                  tenants: {type: array, items: {type: string}, description: "If the cluster has tenant keys, and the call covers all tenants: those in which the user had sessions just before."}
+                  without_tenant: {const: true, description: "Present with `tenants` if a session had no tenant."}
                   item_namespaces: {type: array, items: {type: string}, description: "For a key that names a user: up to 1,000 namespaces in which that user owns unlinked items, which may be a framework's logins. They aren't deleted. A limited key sees only its own namespaces."}
+                  foreign_namespaces: {type: array, items: {type: string}, description: "With `tenant_id` or `tenant_has_key`: namespaces that `item_namespaces` omits, because only other tenants' keys have them."}
                   items_hidden: {const: true, description: "Present whenever a limited key names a user, because that user may own items in other namespaces."}
                   applied_on: {type: array, items: {type: string}, description: "With ?wait=all: IDs of the members that have applied the write."}
                   missing: {type: array, items: {type: string}, description: "With ?wait=all: members that are down or reject reads. Without it, this is only present if the call took 14 seconds: these nodes may still accept the sessions, for at most `max_staleness`."}
@@ -3541,6 +3599,7 @@ components:
         session_id: {type: string, description: Empty for a rejected login.}
         user_id: {type: [string, "null"], description: "The user's ID."}
         tenant_id: {type: [string, "null"], description: "The tenant's ID."}
+        tenant_has_key: {$ref: "#/components/schemas/Session/properties/tenant_has_key"}
         version: {type: integer, minimum: 0, description: "Version of the session's data after the change; 0 for a rejected login."}
         reason: {type: [string, "null"], description: "The reason for the types `revoked`, `evicted`, `suspicious`, and `refused`; `step_up` for `rotated`."}
         act:
@@ -3781,6 +3840,7 @@ components:
         groups: {type: array, items: {type: string}, description: "The groups that applications get, sorted."}
         claims: {type: object, additionalProperties: {type: string}, description: "The claims in `--auth-claims`. Absent if there are none."}
         store: {type: string, description: "Present in a linked session: the namespace of the framework's session store. Such a session has no token, and all its expiry times are that of its item."}
+        tenant_has_key: {type: boolean, description: "Whether the tenant has or had a tenant key, so that its user is a person of their own. Present in reads by a key that reaches all tenants, if the cluster has tenant keys."}
         confined: {const: true, description: "Present if a key with `tenant` or `no_tenant` created the session. Its token reaches only sessions with the same `tenant_id`, which may be null."}
         is_current: {type: boolean, description: "True if this is the session of the request's token, and in the response to a login."}
     Time:

@@ -92,3 +92,29 @@ func TestPatchUser_SparesNamesake(t *testing.T) {
 		t.Errorf("%d sessions were changed, and the shop's has %s: %v", out.Count, shop.Session.Data, err)
 	}
 }
+
+func TestRevokeUser_ForOnePersonRejectsLogins(t *testing.T) {
+	p := newTwoPeople(t, format.KnownLevel)
+	out := must.Get(p.RevokeUser(t.Context(), session.RevokeUser{Actor: Service(), UserID: "1", Person: session.Person{TenantID: "shop"}}))(t)
+	if out.Count != 1 {
+		t.Errorf("%d sessions have ended, want 1", out.Count)
+	}
+	p.MustDead(p.shop)
+	p.MustLiveAll([]session.Token{p.own, p.branch})
+	_, err := p.logIn(t)
+	WantCode(t, err, session.CodeLoginInvalid)
+}
+
+func TestRevokeUser_ForOnePersonBelowLevel10SparesNobody(t *testing.T) {
+	p := newTwoPeople(t, format.LevelOutages)
+	rest := session.RevokeUser{Actor: Service(), UserID: "1", Person: session.Person{Rest: true}}
+	_, err := p.RevokeUser(t.Context(), rest)
+	WantCode(t, err, session.CodeUpgradePending)
+	p.MustLiveAll([]session.Token{p.own, p.branch, p.shop})
+
+	must.Get(p.Revoke(t.Context(), session.Revoke{Actor: Holder(p.shop)}))(t)
+	must.Get(p.RevokeUser(t.Context(), rest))(t)
+	p.MustDead(p.branch)
+	_, err = p.logIn(t)
+	WantCode(t, err, session.CodeLoginInvalid)
+}

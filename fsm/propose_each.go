@@ -36,12 +36,12 @@ func (s *Sessions) reachable(ctx context.Context, a *session.Actor, access sessi
 	return ids, err
 }
 
-// hasNamesake reports whether the caller is a user whose ID also has sessions that the caller must not touch.
-func (s *Sessions) hasNamesake(ctx context.Context, access session.Access) (found bool, err error) {
-	if access.UserID == "" {
+// hasNamesake reports whether the caller is or names one person, whose user ID also has sessions that the caller must not touch.
+func (s *Sessions) hasNamesake(ctx context.Context, access session.Access, user string) (found bool, err error) {
+	if access.UserID == "" && !access.Person.IsOne() {
 		return false, nil
 	}
-	err = s.eachOf(ctx, format.UserPrefix(access.UserID), 0, func(rec *format.SessionRecord, _ bool) error {
+	err = s.eachOf(ctx, format.UserPrefix(user), 0, func(rec *format.SessionRecord, _ bool) error {
 		found = found || !access.Sees(&rec.Session)
 		return nil
 	})

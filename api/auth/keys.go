@@ -24,6 +24,7 @@ type Keys struct {
 	set      atomic.Pointer[loadedKeys]
 	modified atomic.Pointer[time.Time] // when the file was changed, as of the last Reload; nil until there is a file
 	cluster  atomic.Pointer[Cluster]   // nil until Join
+	tenants  atomic.Pointer[derivedTenants]
 	use      keyUse
 
 	mu       sync.Mutex // guards watchers
@@ -101,15 +102,29 @@ func (k *Keys) Modified() time.Time {
 // File returns the keys of the keys file. The caller must not change them.
 func (k *Keys) File() []Key { return k.set.Load().keys }
 
-// AnyLimited reports whether a key is limited to a tenant, or to sessions without one. Revoked keys count, because their
-// sessions and events outlast them.
-func (k *Keys) AnyLimited() bool {
-	for _, stored := range k.stored().ByHash {
-		if stored.TenantID != "" {
-			return true
-		}
+// Tenants returns the limits of all keys. Revoked keys count, because their sessions and events outlast them.
+func (k *Keys) Tenants() session.KeyedTenants {
+	stored, file := k.stored(), k.set.Load()
+	if last := k.tenants.Load(); last != nil && last.stored == stored && last.file == file {
+		return last.keyed
 	}
-	return slices.ContainsFunc(k.File(), func(key Key) bool { return key.Tenant != "" })
+	keyed := session.KeyedTenants{}
+	for _, key := range stored.ByHash {
+		keyed[key.TenantID] = append(keyed[key.TenantID], key.Namespaces...)
+	}
+	for _, key := range file.keys {
+		keyed[key.Tenant] = append(keyed[key.Tenant], key.Namespaces...)
+	}
+	delete(keyed, "")
+	k.tenants.Store(&derivedTenants{stored, file, keyed})
+	return keyed
+}
+
+// derivedTenants is a result of Tenants, with its sources. Each row of a list needs that result, and there may be 4,096 keys.
+type derivedTenants struct {
+	stored *session.StoredKeys
+	file   *loadedKeys
+	keyed  session.KeyedTenants
 }
 
 var noStoredKeys session.StoredKeys

@@ -325,7 +325,7 @@ func (s *Server) DeleteOwned(c *request.Call) error {
 		return err
 	}
 	req := session.DeleteItems{Actor: c.Actor(), Namespace: name.Namespace, Owner: StoredOwner(owner)}
-	if err := c.NoIfMatch(); err != nil {
+	if err := cmp.Or(c.NoIfMatch(), c.NoTenantInQuery("items have none, so name a namespace that only this tenant uses")); err != nil {
 		return err
 	}
 	if req.Idempotency, err = c.Idempotency(nil); err != nil {

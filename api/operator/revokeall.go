@@ -45,7 +45,7 @@ func (s *Server) RevokeAll(c *request.Call) (err error) {
 		return err
 	}
 	err = request.ReadObject(body, request.Members{
-		"tenant_id": limiting(&req.TenantID), "created_after": limitingTime(&req.CreatedAfter), "created_before": limitingTime(&req.CreatedBefore),
+		"tenant_id": request.Limiting(&req.TenantID), "created_after": limitingTime(&req.CreatedAfter), "created_before": limitingTime(&req.CreatedBefore),
 		"empty_items": &req.Empty.Items, "empty_redis": &req.Empty.Redis,
 	})
 	if err != nil {
@@ -88,7 +88,7 @@ func (s *Server) EraseUser(c *request.Call) (err error) {
 		return err
 	}
 	err = c.ReadMembers(request.Members{
-		"user_id": &req.UserID, "owners": &req.Owners, "tenant_id": limiting(&req.TenantID), "namespaces": limiting(&req.Namespaces),
+		"user_id": &req.UserID, "owners": &req.Owners, "tenant_id": request.Limiting(&req.TenantID), "namespaces": request.Limiting(&req.Namespaces),
 		"all_tenants": &allTenants,
 	})
 	if err != nil {
@@ -215,22 +215,11 @@ func onlyDryRun(c *request.Call) (bool, error) {
 	return dry, err
 }
 
-// limiting reads a member that narrows a request. It rejects null, "", and [], which an unset variable in a script would send.
-func limiting[T string | []string](into *T) func(string, json.RawMessage) error {
-	return func(name string, value json.RawMessage) error {
-		err := request.Members{name: into}.Read(name, value)
-		if err == nil && len(*into) == 0 {
-			err = session.ErrInvalidRequest.With("the field %q is empty: omit it if you want no limit", name)
-		}
-		return err
-	}
-}
-
-// limitingTime is limiting for a time.
+// limitingTime is request.Limiting for a time.
 func limitingTime(into *session.Time) func(string, json.RawMessage) error {
 	return func(name string, value json.RawMessage) error {
 		var text string
-		if err := limiting(&text)(name, value); err != nil {
+		if err := request.Limiting(&text)(name, value); err != nil {
 			return err
 		}
 		at, err := session.ParseTime(text)
@@ -240,3 +229,5 @@ func limitingTime(into *session.Time) func(string, json.RawMessage) error {
 		return nil
 	}
 }
+
+var limiting = request.Limiting[string]

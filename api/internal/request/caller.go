@@ -323,3 +323,11 @@ func (c *Call) NoteKeyUse() {
 
 // KeysOutdated reports whether a key that this node hasn't accepted may be valid.
 func (c *Call) KeysOutdated() bool { return c.node.cfg.Keys != nil && c.node.cfg.Keys.MayLack() }
+
+// KeyedTenants returns the tenants that have or had a key.
+func (c *Call) KeyedTenants() session.KeyedTenants {
+	if c.node.cfg.Keys == nil {
+		return nil
+	}
+	return c.node.cfg.Keys.Tenants()
+}

@@ -143,3 +143,14 @@ func AppendTexts(dst []byte, texts []string) []byte {
 // WholeSeconds returns a duration in seconds, for the member expires_in. It rounds down, so that no client relies on an
 // expired session. A negative duration becomes 0.
 func WholeSeconds(d time.Duration) int64 { return max(0, int64(d/time.Second)) }
+
+// Limiting reads a member that narrows a request. It rejects null, "", and [], which an unset variable in a script would send.
+func Limiting[T string | []string](into *T) func(string, json.RawMessage) error {
+	return func(name string, value json.RawMessage) error {
+		err := Members{name: into}.Read(name, value)
+		if err == nil && len(*into) == 0 {
+			err = session.ErrInvalidRequest.With("the field %q is empty: omit it if you want no limit", name)
+		}
+		return err
+	}
+}

@@ -120,6 +120,14 @@ func (c *Call) IgnoredParameters() string {
 	return strings.Join(names, " ")
 }
 
+// NoTenantInQuery rejects a write for a user whose query names a tenant. Ignoring it would change every person who has the user ID.
+func (c *Call) NoTenantInQuery(remedy string) error {
+	if strings.Contains(strings.ToLower(c.IgnoredParameters()), "tenant") {
+		return session.ErrInvalidRequest.With("nothing was changed, because this call takes no tenant in its query: %s", remedy)
+	}
+	return nil
+}
+
 // sameParameter reports whether a parameter that was sent is another spelling of the one with this name. Case, "-" and "_"
 // do not count, and every list continues after both "cursor" and "after".
 func sameParameter(sent, name string) bool {

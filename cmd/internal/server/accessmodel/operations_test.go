@@ -81,6 +81,7 @@ var sessionOperations = []*operation{
 	{id: "listSessions", line: "GET /api/sessions/?tenant_id={some tenant}", alone: backends | staff, rule: namesSomeTenant},
 	{id: "patchUserSessions", line: "PATCH /api/sessions/?user_id={someone}", body: `{"{field}":"{value}"}`, alone: backends, withToken: backends, rule: patchUser, weight: 3},
 	{id: "listUsers", line: "GET /api/users/", alone: backends | staff},
+	{id: "listPeople", line: "GET /api/people/?user_id={someone}", alone: allTenants | staff},
 	{id: "listTenants", line: "GET /api/tenants/?like=acme", alone: allTenants | staff},
 	{id: "invalidateAllSessions", line: "POST /api/sessions/invalidate-all/", body: `{"keep_current":{flag}}`, alone: loginJWT, withToken: holders, rule: logOutOwnUser, weight: 2},
 	{id: "invalidateAllSessions", line: "POST /api/sessions/invalidate-all/", body: `{"user_id":"{someone}"}`, alone: loginJWT | backends | staff, withToken: holders, rule: logOutNamedUser},

@@ -1,0 +1,144 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/holdfastdb/holdfast/api/internal/request"
+	"github.com/holdfastdb/holdfast/session"
+)
+
+// listedPerson is an element of GET /api/people/. See session.Person.
+type listedPerson struct {
+	TenantID     string `json:"tenant_id,omitempty"`
+	TenantHasKey bool   `json:"tenant_has_key"`
+	Sessions     int    `json:"sessions"`
+	Name         string `json:"name,omitempty"`
+	Email        string `json:"email,omitempty"`
+}
+
+// listPeople serves GET /api/people/: the people who have live sessions or a recent history under one user ID.
+func (s *Server) listPeople(c *request.Call) error {
+	at, err := c.ForAllUsers("this call finds people in all tenants")
+	if err != nil {
+		return err
+	}
+	user, _, err := c.Query("user_id")
+	if err = cmp.Or(err, session.ValidUserID(user)); err != nil {
+		return err
+	}
+	if user == "" {
+		return session.ErrInvalidRequest.With("the parameter user_id is missing")
+	}
+	keyed, people := c.KeyedTenants(), map[string]*listedPerson{}
+	personIn := func(tenant string, hasKey bool) *listedPerson {
+		if !hasKey {
+			tenant = ""
+		}
+		people[tenant] = cmp.Or(people[tenant], &listedPerson{TenantID: tenant, TenantHasKey: hasKey})
+		return people[tenant]
+	}
+	err = s.sessions.EachOfUser(c.Ctx, user, at, func(x *session.Session) {
+		p := personIn(x.TenantID, keyed.HasTenantOf(x))
+		p.Sessions++
+		if p.Name+p.Email == "" && !x.Impersonated() { // the profile of an impersonation may describe the staff member
+			p.Name, p.Email = x.Profile.Name, x.Profile.Email
+		}
+	})
+	if err != nil {
+		return err
+	}
+	history, err := s.services.Events.History(c.Ctx, session.ListHistory{UserID: user, Limit: session.MaxEventLimit, Consistency: at})
+	if err != nil {
+		return err
+	}
+	for _, e := range history.Events {
+		personIn(e.TenantID, keyed.Has(e.TenantID) || people[e.TenantID] != nil && e.TenantID != "")
+	}
+	if !keyed.Any() && len(people) == 1 {
+		delete(people, "")
+	}
+	sorted := []*listedPerson{}
+	for _, tenant := range slices.Sorted(maps.Keys(people)) {
+		sorted = append(sorted, people[tenant])
+	}
+	c.Index = history.Index
+	return c.RespondJSON(http.StatusOK, map[string]any{"people": sorted})
+}
+
+// personOf returns the person whom tenant_id and tenant_has_key select. hasKey is nil if it wasn't sent.
+func personOf(c *request.Call, tenant string, hasKey *bool) (session.Person, error) {
+	p := session.Person{TenantID: tenant, Rest: hasKey != nil}
+	if !p.IsOne() {
+		return p, nil
+	}
+	switch {
+	case !c.Caller.KeyAlone():
+		return p, session.ErrForbidden.With("tenant_id and tenant_has_key need a key without Holdfast-Session")
+	case p.Rest && (*hasKey || tenant != ""):
+		return p, session.ErrInvalidRequest.With("send either tenant_id, or false as tenant_has_key")
+	case p.Rest && c.Caller.Key.Tenant != "":
+		return p, session.ErrForbidden.With("tenant_has_key needs a key that isn't limited to a tenant")
+	}
+	p.Keyed = c.KeyedTenants()
+	_, err := c.Caller.KeyAccess().Tenant(tenant)
+	return p, cmp.Or(err, session.ValidTenantID(tenant))
+}
+
+// personInQuery is personOf for a read, which has ?tenant_has_key= in its query.
+func personInQuery(c *request.Call, tenant string) (session.Person, error) {
+	_, sent, _ := c.Query("tenant_has_key")
+	hasKey, err := c.Flag("tenant_has_key")
+	if err != nil {
+		return session.Person{}, err
+	}
+	if !sent {
+		return personOf(c, tenant, nil)
+	}
+	return personOf(c, tenant, &hasKey)
+}
+
+// seesAllPeople reports whether the caller has a key that reaches every tenant, and no session token.
+func seesAllPeople(c *request.Call) bool { return c.Caller.KeyAlone() && c.Caller.Key.Tenant == "" }
+
+// appendTenantHasKey appends the field that tells the people with one user ID apart, if the cluster has tenant keys.
+func appendTenantHasKey(c *request.Call, dst []byte, x *session.Session) []byte {
+	if c.Route.Writes || !seesAllPeople(c) {
+		return dst
+	}
+	keyed := c.KeyedTenants()
+	if hasKey := keyed.HasTenantOf(x); hasKey || keyed.Any() {
+		return strconv.AppendBool(append(dst, `,"tenant_has_key":`...), hasKey)
+	}
+	return dst
+}
+
+// reachedTenants returns the JSON fields that say where a logout of everybody with a user ID will end sessions. After an error, it
+// returns none, because the logout must succeed without them.
+func (s *Server) reachedTenants(c *request.Call, req *session.RevokeUser) []byte {
+	if !seesAllPeople(c) || req.Person.IsOne() || !c.KeyedTenants().Any() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(c.Ctx, time.Second)
+	defer cancel()
+	reached := map[string]bool{}
+	err := s.sessions.EachOfUser(ctx, req.UserID, session.Consistency{Strong: true}, func(x *session.Session) {
+		if x.ID != req.Keep {
+			reached[x.TenantID] = true
+		}
+	})
+	if err != nil {
+		return nil
+	}
+	var fields []byte
+	if reached[""] {
+		fields = []byte(`,"without_tenant":true`)
+	}
+	delete(reached, "")
+	return request.AppendTexts(append(fields, `,"tenants":`...), slices.Sorted(maps.Keys(reached)))
+}
