@@ -3032,7 +3032,8 @@ paths:
       tags: [webhooks]
       summary: Update a webhook.
       description: |
-        Fields that you omit don't change. A webhook that you enable again resumes where it stopped.
+        Fields that you omit don't change. A webhook that you enable again resumes where it stopped, unless it has `status.skips_events`.
+        A console login can change only `enabled`.
       x-codeSamples:
         - lang: Shell
           source: |
@@ -3085,7 +3086,7 @@ paths:
       tags: [webhooks]
       summary: Send a test event.
       description: |
-        The node sends a `webhook.test` event and waits for the receiver's response, even if the webhook is disabled.
+        The node sends a `webhook.test` event and waits up to 15 seconds for the receiver's response, even if the webhook is disabled.
       x-codeSamples:
         - lang: Shell
           source: |
@@ -3161,7 +3162,8 @@ paths:
       tags: [webhooks]
       summary: Redeliver failed events.
       description: |
-        Also sends waiting events immediately, instead of at their next retry.
+        Also sends waiting events immediately, instead of at their next retry. Nothing is sent while `status.state` is `disabled` or
+        `secret_unreadable`.
       x-codeSamples:
         - lang: Shell
           source: |
@@ -3180,7 +3182,7 @@ paths:
                 event_ids: {type: [array, "null"], minItems: 1, items: {type: string}, description: "IDs of failed events; without it, all."}
       responses:
         "200":
-          description: How many failed events will be delivered again.
+          description: How many failed events were queued. Events that are no longer kept don't count, and neither do any with `status.skips_events`.
           headers:
             Holdfast-Index: {$ref: "#/components/headers/Index"}
             Holdfast-Node: {$ref: "#/components/headers/Node"}
@@ -3708,7 +3710,7 @@ components:
           description: The state of the deliveries, at most a few seconds old.
           type: object
           additionalProperties: false
-          required: [state, waiting_users, failed_events, oldest_waiting_at, last_success_at, last_failure_at]
+          required: [state, waiting_users, failing_users, failed_events, oldest_waiting_at, last_success_at, last_failure_at]
           properties:
             state:
               type: string
@@ -3716,9 +3718,12 @@ components:
               description: |
                 `retrying`: events of some users fail. `down`: the receiver as a whole fails, and all events wait.
                 `secret_unreadable`: the cluster has lost the key that encrypts the secret; the webhook needs a new one.
-            waiting_users: {type: integer, minimum: 0, description: Users whose events are waiting for a response or a retry.}
-            failed_events: {type: integer, minimum: 0, description: Events in the failed list.}
+            waiting_users: {type: integer, minimum: 0, description: "Users whose events are waiting for a response or a retry. It isn't updated while the webhook is disabled or its secret is unreadable."}
+            failing_users: {type: integer, minimum: 0, description: Waiting users whose event has failed.}
+            failed_events: {type: integer, minimum: 0, description: Events that were given up.}
             oldest_waiting_at: {type: [string, "null"], format: date-time, description: Time of the oldest event that waits.}
+            oldest_waiting_unknown: {type: boolean, description: "Present if the webhook is too far behind to tell whether events wait."}
+            skips_events: {type: boolean, description: "Present after a restore or recovery: enabling the webhook discards its waiting and failed events."}
             last_success_at: {type: [string, "null"], format: date-time, description: "When a delivery last succeeded."}
             last_failure_at: {type: [string, "null"], format: date-time, description: "When a delivery last failed."}
             last_problem: {type: string, description: Reason of the last failure.}

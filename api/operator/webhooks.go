@@ -3,6 +3,7 @@ package operator
 import (
 	"encoding/json"
 	"net/http"
+	"time"
 
 	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/api/webhooks"
@@ -49,6 +50,10 @@ func PatchWebhook(e *webhooks.Engine, c *request.Call) error {
 	if err != nil {
 		return err
 	}
+	// A new URL would keep sending events to its owner after the console login has ended.
+	if c.Staff != nil && settings != (webhooks.Settings{Enabled: settings.Enabled}) {
+		return session.ErrForbidden.With("the console can only enable or disable a webhook: run holdfast webhooks update")
+	}
 	return c.RespondResult(e.Update(c.Ctx, c.Params.ByName("id"), settings))
 }
 
@@ -65,9 +70,15 @@ func RotateWebhookSecret(e *webhooks.Engine, c *request.Call) error {
 	return c.RespondResult(e.RotateSecret(c.Ctx, c.Params.ByName("id"), c.RetryID))
 }
 
-// TestWebhook serves POST /cluster/webhooks/:id/test/.
+// TestWebhook serves POST /cluster/webhooks/:id/test/. The receiver's time comes on top of the request's deadline.
 func TestWebhook(e *webhooks.Engine, c *request.Call) error {
-	return c.RespondResult(e.Test(c.Ctx, c.Params.ByName("id")))
+	c.Streamed = true // a slow receiver doesn't make this node slow
+	sending, cancel := c.ContextUntilDrain()
+	defer cancel()
+	if err := http.NewResponseController(c).SetWriteDeadline(c.LastMoment().Add(webhooks.SendTimeout + time.Second)); err != nil {
+		return err
+	}
+	return c.RespondResult(e.Test(c.Ctx, sending, c.Params.ByName("id")))
 }
 
 // FailedEvents serves GET /cluster/webhooks/:id/failed/.

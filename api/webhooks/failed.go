@@ -34,11 +34,7 @@ func (e *Engine) Failed(ctx context.Context, id string) ([]FailedEvent, error) {
 	all := make([]FailedEvent, len(list.Events))
 	for i, f := range list.Events {
 		all[i] = FailedEvent{EventID: f.Event, FailedAt: timeText(f.FailedAt), Attempts: f.Attempts, Problem: f.Problem, Redelivered: f.Again}
-		event, err := session.ParseEventID(f.Event)
-		if err != nil {
-			return nil, err
-		}
-		known, err := e.cfg.Events.Event(event)
+		known, err := e.eventOf(f)
 		if err != nil {
 			return nil, err
 		}
@@ -49,10 +45,21 @@ func (e *Engine) Failed(ctx context.Context, id string) ([]FailedEvent, error) {
 	return all, nil
 }
 
+// eventOf returns the event that was given up, or nil if it's no longer kept.
+func (e *Engine) eventOf(f failedEvent) (*session.Event, error) {
+	id, err := session.ParseEventID(f.Event)
+	if err != nil {
+		return nil, err
+	}
+	return e.cfg.Events.Event(id)
+}
+
 // Redeliver delivers failed events again: the given ones, or all if there are none given. Events that wait for another
-// attempt are tried at once too. It returns how many failed events will be delivered.
+// attempt are tried at once too. It returns how many failed events will be delivered, as soon as the webhook sends events.
+// That excludes events that are no longer kept, and those that enabling the webhook discards.
 func (e *Engine) Redeliver(ctx context.Context, id string, events []string) (count int, err error) {
-	if _, err := e.find(ctx, id); err != nil {
+	hook, err := e.recordOf(ctx, id)
+	if err != nil {
 		return 0, err
 	}
 	_, err = documents.Update(ctx, e.cfg.Documents, session.PutDocument{Name: failedPrefix + id}, func(list *failedEvents) error {
@@ -62,8 +69,15 @@ func (e *Engine) Redeliver(ctx context.Context, id string, events []string) (cou
 				return session.ErrNotFound.With("the event %q is not among the failed events of this webhook", clip(event))
 			}
 		}
-		for i := range list.Events {
-			if len(events) == 0 || slices.Contains(events, list.Events[i].Event) {
+		for i, f := range list.Events {
+			if e.isForeign(&hook) || len(events) > 0 && !slices.Contains(events, f.Event) {
+				continue
+			}
+			known, err := e.eventOf(f)
+			if err != nil {
+				return err
+			}
+			if known != nil {
 				list.Events[i].Again = true
 				count++
 			}
@@ -78,9 +92,6 @@ func (e *Engine) Redeliver(ctx context.Context, id string, events []string) (cou
 	return count, err
 }
 
-// responseMargin is how long before the end of a request a test gives up.
-const responseMargin = 500 * time.Millisecond
-
 // Tested is the result of a test event.
 type Tested struct {
 	OK      bool   `json:"ok"`
@@ -89,13 +100,10 @@ type Tested struct {
 	Millis  int64  `json:"duration_ms"`
 }
 
-// Test sends an event of the type webhook.test from this node, and returns what became of it.
-func (e *Engine) Test(ctx context.Context, id string) (Tested, error) {
-	d, err := e.find(ctx, id)
-	if err != nil {
-		return Tested{}, err
-	}
-	hook, err := documents.Decode[record](d)
+// Test sends an event of the type webhook.test from this node, and returns what became of it. The receiver has SendTimeout, as
+// for any event, so the request has a context of its own: "sending" should have no deadline.
+func (e *Engine) Test(ctx, sending context.Context, id string) (Tested, error) {
+	hook, err := e.recordOf(ctx, id)
 	if err != nil {
 		return Tested{}, err
 	}
@@ -104,13 +112,11 @@ func (e *Engine) Test(ctx context.Context, id string) (Tested, error) {
 	if err != nil {
 		return Tested{}, session.ErrChangeRefused.With("%v", err)
 	}
-	if end, ok := ctx.Deadline(); ok { // leave time for the response
-		var cancel func()
-		ctx, cancel = context.WithDeadline(ctx, end.Add(-responseMargin))
-		defer cancel()
-	}
 	sender := newSender(hook.URL, *e.cfg.Network, e.cfg.Allow)
 	defer sender.close()
-	o := sender.send(ctx, testMessage("test-"+randomID(), now), secrets)
+	o := sender.send(sending, testMessage("test-"+randomID(), now), secrets)
+	if o.status == 0 && sending.Err() != nil { // the receiver isn't at fault
+		return Tested{}, session.ErrDraining.With("this node stopped the test before the receiver responded: try again")
+	}
 	return Tested{OK: o.ok(), Status: o.status, Problem: o.problem, Millis: o.took.Milliseconds()}, nil
 }

@@ -87,14 +87,14 @@ func TestDelivery_FiltersByTypeAndTenant(t *testing.T) {
 		sleep(2 * time.Second)
 		equal(t, "bob", r.ids("bob"), nil)
 
-		if tested, err := n.Test(t.Context(), w.ID); err != nil || !tested.OK || tested.Status != 204 {
+		if tested, err := n.Test(t.Context(), t.Context(), w.ID); err != nil || !tested.OK || tested.Status != 204 {
 			t.Errorf("%+v, %v", tested, err)
 		}
 		if all := r.all(); all[len(all)-1].Type != webhookTest {
 			t.Errorf("last request: %+v", all[len(all)-1])
 		}
 		r.broken.Store(true)
-		if tested, err := n.Test(t.Context(), w.ID); err != nil || tested.OK || tested.Status != 500 || tested.Problem == "" {
+		if tested, err := n.Test(t.Context(), t.Context(), w.ID); err != nil || tested.OK || tested.Status != 500 || tested.Problem == "" {
 			t.Errorf("%+v, %v", tested, err)
 		}
 	})

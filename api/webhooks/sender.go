@@ -19,7 +19,8 @@ import (
 )
 
 const (
-	sendTimeout = 15 * time.Second
+	// SendTimeout is how long a receiver may take to respond.
+	SendTimeout = 15 * time.Second
 	// fallbackTimeout limits the wait for a connection if the receiver has another address. It allows for one lost packet.
 	fallbackTimeout = 2 * time.Second
 	// maxRetryAfter limits the pause that a receiver can ask for.
@@ -79,7 +80,7 @@ func (d *dialer) dial(ctx context.Context, _, hostPort string) (net.Conn, error)
 		}
 		timeout := fallbackTimeout
 		if i == len(addresses)-1 {
-			timeout = sendTimeout // the transport dials without the request's deadline
+			timeout = SendTimeout // the transport dials without the request's deadline
 		}
 		attempt, cancel := context.WithTimeout(ctx, timeout)
 		conn, failed := d.network.Dial(attempt, netip.AddrPortFrom(address.Unmap(), uint16(port)))
@@ -112,7 +113,7 @@ type sender struct {
 func newSender(to string, network Network, allowed []netip.Prefix) *sender {
 	d := &dialer{network: network, allowed: allowed, plain: !strings.HasPrefix(strings.ToLower(to), "https:")}
 	return &sender{url: to, transport: httpclient.WithPings(&http.Transport{
-		DialContext: d.dial, ForceAttemptHTTP2: true, TLSHandshakeTimeout: sendTimeout, MaxIdleConnsPerHost: maxParallel,
+		DialContext: d.dial, ForceAttemptHTTP2: true, TLSHandshakeTimeout: SendTimeout, MaxIdleConnsPerHost: maxParallel,
 		IdleConnTimeout: 30 * time.Second, MaxResponseHeaderBytes: 64 << 10, DisableCompression: true,
 	})}
 }
@@ -132,7 +133,7 @@ func (o *outcome) ok() bool { return o.problem == "" }
 
 // send sends a message once. It follows no redirects.
 func (s *sender) send(ctx context.Context, m message, secrets []secret) (o outcome) {
-	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
+	ctx, cancel := context.WithTimeout(ctx, SendTimeout)
 	defer cancel()
 	started := time.Now()
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { o.connected = true }})

@@ -21,7 +21,7 @@ func (p *program) webhooksGroup() *cobra.Command {
 			return clusterops.GetWebhook(ctx, r, p.stdout, args[0])
 		}),
 		p.webhooksCreateVerb(), p.webhooksUpdateVerb(),
-		p.webhookVerb("delete ID", "delete a webhook and its failed events (operator key)", 1, func(ctx context.Context, r *remote.Remote, args []string) error {
+		p.webhookVerb("delete ID", "delete a webhook and its given-up events (operator key)", 1, func(ctx context.Context, r *remote.Remote, args []string) error {
 			return clusterops.DeleteWebhook(ctx, r, p.stdout, args[0])
 		}),
 		p.webhookVerb("test ID", "send a test event, and show the receiver's response (operator key)", 1, func(ctx context.Context, r *remote.Remote, args []string) error {
@@ -30,10 +30,10 @@ func (p *program) webhooksGroup() *cobra.Command {
 		p.webhookVerb("rotate-secret ID", "print a new secret; the old one stays valid for 24 hours (operator key)", 1, func(ctx context.Context, r *remote.Remote, args []string) error {
 			return clusterops.RotateWebhookSecret(ctx, r, p.console(), args[0])
 		}),
-		p.webhookVerb("failed ID", "list the events that still failed after 24 hours (operator key)", 1, func(ctx context.Context, r *remote.Remote, args []string) error {
+		p.webhookVerb("failed ID", "list the events that were given up after 24 hours (operator key)", 1, func(ctx context.Context, r *remote.Remote, args []string) error {
 			return clusterops.ListFailedEvents(ctx, r, p.console(), args[0])
 		}),
-		p.webhookVerb("redeliver ID [EVENT…]", "redeliver all failed events, or only the given ones (operator key)", 1, func(ctx context.Context, r *remote.Remote, args []string) error {
+		p.webhookVerb("redeliver ID [EVENT…]", "retry waiting events, and resend all or some given-up ones (operator key)", 1, func(ctx context.Context, r *remote.Remote, args []string) error {
 			return clusterops.RedeliverEvents(ctx, r, p.stdout, args[0], args[1:])
 		}),
 	)
@@ -101,7 +101,7 @@ func (p *program) webhooksUpdateVerb() *cobra.Command {
 			w.Flags(f)
 			f.StringVar(&to, "url", "", "new URL of the receiver")
 			f.BoolVar(&allTenants, "all-tenants", false, "deliver the events of all tenants again")
-			f.BoolVar(&enable, "enable", false, "resume deliveries where they stopped")
+			f.BoolVar(&enable, "enable", false, "resume deliveries where they stopped, or with the next event after a restore or recovery")
 			f.BoolVar(&disable, "disable", false, "deliver nothing until the webhook is enabled again")
 		},
 		check: func() error {

@@ -32,3 +32,29 @@ func TestWebhooks_AcceptPastedIDsAndURLs(t *testing.T) {
 		}
 	}
 }
+
+func TestWebhooks_SayWhatTheStateAllows(t *testing.T) {
+	const waits = `"oldest_waiting_at":"2026-03-01T12:00:00Z"`
+	for _, c := range []struct {
+		args, status string
+		queued       int
+		want, not    string
+	}{
+		{"redeliver wh_1", `"state":"ok"`, 0, "no events are waiting or were given up", "now"},
+		{"redeliver wh_1", `"state":"retrying"`, 0, "waiting events are being retried now", "given"},
+		{"redeliver wh_1", `"state":"ok","failed_events":3`, 2, "queued 2 given-up events\ncan't send 1 given-up event", "now"},
+		{"redeliver wh_1 7-0 7-0", `"state":"ok","failed_events":3`, 1, "queued 1 given-up event", "can't"},
+		{"redeliver wh_1", `"state":"disabled",` + waits, 0, "resume where it stopped, run holdfast webhooks update wh_1 --enable", "now"},
+		{"redeliver wh_1", `"state":"secret_unreadable"`, 0, "holdfast webhooks rotate-secret wh_1", "now"},
+		{"get wh_1", `"state":"disabled","skips_events":true`, 0, "start with the next event", "resume"},
+		{"get wh_1", `"state":"disabled",` + waits, 0, "users waiting  unknown", "next event"},
+		{"get wh_1", `"state":"disabled","oldest_waiting_unknown":true`, 0, "oldest waits   unknown", "next event"},
+		{"get wh_1", `"state":"down","waiting_users":2,` + waits, 0, "users waiting  2", "sends nothing"},
+	} {
+		node := responding(200, fmt.Sprintf(`{"id":"wh_1","status":{%s},"redelivered":%d}`, c.status, c.queued))
+		code, out, errs := verbAgainst(t, node, strings.Fields("webhooks "+c.args)...)
+		if code != exitDone || !strings.Contains(out, c.want) || strings.Contains(out, c.not) {
+			t.Errorf("%s with %s: %d %s%s", c.args, c.status, code, out, errs)
+		}
+	}
+}

@@ -24,10 +24,10 @@ func webhooksFound(all []webhooks.Webhook) []Finding {
 		case webhooks.StateRetrying:
 			if w.Status.WaitingUsers >= webhooks.MaxWaiting {
 				warn("repair the receiver, and run holdfast webhooks redeliver "+id,
-					"the receiver of %s rejects the events of %d users, which is the limit, so new events of all users wait: %s", id, w.Status.WaitingUsers, problem)
+					"the receiver of %s rejects some events, and %d users are waiting, which is the limit, so new events of all users wait: %s", id, w.Status.WaitingUsers, problem)
 				break
 			}
-			warn("read the receiver's log: after 24 hours, an event moves to the failed list", "the receiver of %s rejects some events: %s", id, problem)
+			warn("read the receiver's log: after 24 hours, an event is given up", "the receiver of %s rejects some events: %s", id, problem)
 		case webhooks.StateNoSecret:
 			warn("run holdfast webhooks rotate-secret "+id, "%s delivers nothing: %s", id, problem)
 		case webhooks.StateDisabled:
@@ -36,7 +36,7 @@ func webhooksFound(all []webhooks.Webhook) []Finding {
 			}
 		}
 		if n := w.Status.FailedEvents; n > 0 {
-			warn("run holdfast webhooks failed "+id+", repair the receiver, and run holdfast webhooks redeliver "+id, "%d %s of %s moved to the failed list", n, output.Plural(n, "event"), id)
+			warn("run holdfast webhooks failed "+id+", repair the receiver, and run holdfast webhooks redeliver "+id, "%s gave up on %d %s", id, n, output.Plural(n, "event"))
 		}
 	}
 	if found == nil && len(all) > 0 {

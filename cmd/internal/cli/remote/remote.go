@@ -37,6 +37,8 @@ type Remote struct {
 	Addrs  []string
 	Key    string // an API key, or what checkKey has chosen in its place
 	Output string
+	// ExtraTime is added to the time limit of each request, for a node that must wait for somebody else.
+	ExtraTime time.Duration
 
 	clusterKeyFile string
 	flags          *settings.Flags
@@ -207,7 +209,7 @@ func (r *Remote) SendOne(ctx context.Context, addr, method, path string, body []
 }
 
 func (r *Remote) sendOne(ctx context.Context, addr, method, path string, body []byte, out any) error {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, askTimeout+r.ExtraTime)
 	defer cancel()
 	request, err := r.NewRequest(ctx, addr, method, path, bytes.NewReader(body))
 	if err != nil {

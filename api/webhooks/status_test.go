@@ -1,0 +1,127 @@
+package webhooks
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/session"
+)
+
+func TestStatus_FindsWaitingEventsWithoutWorker(t *testing.T) {
+	for name, tt := range map[string]struct {
+		lostSecret             bool
+		unwanted               int // events before the wanted one
+		wanted, waits, unknown bool
+	}{
+		"disabled":       {unwanted: 250, wanted: true, waits: true},
+		"lost secret":    {lostSecret: true, wanted: true, waits: true},
+		"nothing wanted": {unwanted: 250},
+		"far behind":     {unwanted: maxSearched, wanted: true, unknown: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t, map[string]*receiver{"shop": {}})
+			n := c.node(true)
+			w := must.Get(n.Create(t.Context(), Settings{URL: new("http://shop/"), Events: &[]string{SessionRevoked}}, nil))(t)
+			c.log.add(session.EventRevoked, "delivered")
+			sleep(2 * time.Second)
+			if tt.lostSecret {
+				other := make([]byte, session.SealKeyLen)
+				other[0] = 1
+				c.keys.Store(&[][]byte{other})
+			}
+			must.Get(n.Update(t.Context(), w.ID, Settings{Enabled: &tt.lostSecret}))(t)
+			sleep(2 * time.Second)
+			for range tt.unwanted {
+				c.log.add(session.EventCreated, "ann")
+			}
+			sleep(time.Second)
+			at := timeText(time.Now())
+			if tt.wanted {
+				c.log.add(session.EventRevoked, "ann")
+			}
+			sleep(time.Second)
+			s := c.get(n, w.ID).Status
+			if !s.Stopped() || s.SkipsEvents || s.OldestUnknown != tt.unknown ||
+				(s.OldestWaiting != nil) != tt.waits || tt.waits && *s.OldestWaiting != at {
+				t.Errorf("%s: %+v", name, s)
+			}
+		})
+	}
+}
+
+// rejectAnn rejects the events of ann, and takes ten seconds to accept any other.
+func rejectAnn(m received, _ http.Header) int {
+	if m.User == "ann" {
+		return http.StatusInternalServerError
+	}
+	time.Sleep(10 * time.Second)
+	return http.StatusNoContent
+}
+
+func TestStatus_CountsOnlyFailingUsers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, map[string]*receiver{"shop": {respond: rejectAnn}})
+		n := c.node(true)
+		w := c.hook(n, "shop")
+		for _, user := range []string{"ann", "bob", "cy"} {
+			c.log.add(session.EventCreated, user)
+		}
+		sleep(3 * time.Second)
+		if s := c.get(n, w.ID).Status; s.State != StateRetrying || s.WaitingUsers != 3 || s.FailingUsers != 1 {
+			t.Errorf("%+v", s)
+		}
+
+		// After a recovery, none of these events will be sent.
+		must.Get(n.change(t.Context(), w.ID, func(hook *record) error { hook.Cluster++; return nil }))(t)
+		sleep(2 * time.Second)
+		if s := c.get(n, w.ID).Status; s.State != StateDisabled || !s.SkipsEvents || s.WaitingUsers != 0 || s.OldestWaiting != nil {
+			t.Errorf("after a recovery: %+v", s)
+		}
+	})
+}
+
+func TestRedeliver_CountsOnlyEventsThatCanBeSent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, nil)
+		n := c.node(false)
+		w := c.hook(n, "shop")
+		kept, erased := c.log.add(session.EventCreated, "ann"), c.log.add(session.EventCreated, "bob")
+		list := encode(failedEvents{Events: []failedEvent{{Event: kept}, {Event: erased}}})
+		must.Get(c.documents.PutDocument(t.Context(), session.PutDocument{Name: failedPrefix + w.ID, Value: list}))(t)
+		c.log.erase("bob")
+		queues := func(want int, events ...string) {
+			t.Helper()
+			if count := must.Get(n.Redeliver(t.Context(), w.ID, events))(t); count != want {
+				t.Errorf("%v: %d events, want %d", events, count, want)
+			}
+		}
+		queues(0, erased)
+		queues(1, kept)
+		queues(1)
+		must.Get(n.change(t.Context(), w.ID, func(hook *record) error { hook.Cluster++; return nil }))(t)
+		queues(0)
+	})
+}
+
+func TestTest_GivesReceiverItsFullTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, map[string]*receiver{"shop": {respond: rejectAnn}})
+		n := c.node(false)
+		w := c.hook(n, "shop")
+		request, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+		defer cancel()
+		if tested, err := n.Test(request, t.Context(), w.ID); err != nil || !tested.OK {
+			t.Errorf("%+v, %v", tested, err)
+		}
+		sending, drain := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, drain)
+		if tested, err := n.Test(t.Context(), sending, w.ID); !errors.Is(err, session.ErrDraining) {
+			t.Errorf("an interrupted test blames the receiver: %+v, %v", tested, err)
+		}
+	})
+}
