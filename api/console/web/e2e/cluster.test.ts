@@ -1,8 +1,5 @@
 // What operators do. The tests share three nodes.
-import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
-import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
@@ -40,32 +37,6 @@ inChromium('on three real nodes', () => {
     const staff = await arrive('/backups')
     const [download] = await Promise.all([staff.page.waitForEvent('download'), staff.page.getByRole('link', { name: 'Download' }).click()])
     expect(readFileSync(await download.path(), 'latin1')).toMatch(/^age-encryption\.org/)
-    await staff.leave()
-  })
-
-  test('a webhook says why it fails, and sends its events once the receiver works', async () => {
-    let status = 502
-    const received: string[] = []
-    const receiver = createServer((request, response) => {
-      request.on('data', (body) => status === 204 && received.push(`${body}`)).on('end', () => response.writeHead(status).end())
-    })
-    await once(receiver.listen(0, '127.0.0.1'), 'listening')
-    const url = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`
-    await ask(first, '/cluster/webhooks/', { body: { url, events: ['session.created'] } })
-    await logIn('erin', firefox)
-    const staff = await arrive('/webhooks')
-    await staff.page.getByRole('row', { name: /The receiver responded with status 502\./ }).getByRole('link').click()
-    await staff.press('Send a test')
-    await staff.told('The receiver rejected a test event. The receiver responded with status 502.')
-    await staff.press('Rotate the secret')
-    await staff.page.getByRole('dialog').getByRole('button', { name: 'Rotate the secret' }).click()
-    await staff.page.getByText('whsec_').waitFor()
-    await staff.inspect()
-    status = 204
-    await staff.press('Send all again')
-    await expect.poll(() => received.filter((body) => body.includes('erin')).length).toBe(1)
-    await staff.page.getByText('Works', { exact: true }).waitFor()
-    receiver.close()
     await staff.leave()
   })
 

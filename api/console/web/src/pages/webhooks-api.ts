@@ -10,13 +10,14 @@ export interface Webhook {
   enabled: boolean
   disabled_reason?: string
   created_at: string
-  /** Only in the response that makes the secret. */
-  secret?: string
-  status?: {
+  status: {
     state: 'ok' | 'retrying' | 'down' | 'disabled' | 'secret_unreadable'
-    waiting_users: number
+    failing_users: number
     failed_events: number
     oldest_waiting_at: string | null
+    oldest_waiting_unknown?: boolean
+    /** Once it is enabled, the webhook starts with the next event. */
+    skips_events?: boolean
     last_success_at: string | null
     last_failure_at: string | null
     last_problem?: string
@@ -26,6 +27,7 @@ export interface Webhook {
 /** An event that was given up after 24 hours. */
 export interface FailedEvent {
   event_id: string
+  /** Missing if the event is no longer kept. */
   type?: string
   time?: string
   session_id?: string
@@ -41,10 +43,10 @@ export const getWebhook = (id: string, signal?: AbortSignal) => call<Webhook>('G
 export const listFailedEvents = async (id: string, signal?: AbortSignal) => (await call<{ events: FailedEvent[] }>('GET', path`/cluster/webhooks/${id}/failed/`, { signal })).events
 
 export const enableWebhook = (id: string, enabled: boolean) => call<Webhook>('PATCH', path`/cluster/webhooks/${id}/`, { body: { enabled } })
-export const rotateSecret = (id: string) => call<Webhook>('POST', path`/cluster/webhooks/${id}/rotate-secret/`)
+export const rotateSecret = (id: string) => call<{ secret: string }>('POST', path`/cluster/webhooks/${id}/rotate-secret/`)
 
-/** Sends a test event. The receiver has 15 seconds to respond. */
-export const testWebhook = (id: string) => call<{ ok: boolean; status?: number; problem?: string; duration_ms: number }>('POST', path`/cluster/webhooks/${id}/test/`, { timeoutMS: 20_000 })
+/** Sends a test event. The receiver has 15 seconds to respond, on top of the node’s own time. */
+export const testWebhook = (id: string) => call<{ ok: boolean; status?: number; problem?: string; duration_ms: number }>('POST', path`/cluster/webhooks/${id}/test/`, { timeoutMS: 25_000 })
 
 /** Sends some failed events again, or all, and tries the events that wait at once. */
 export const redeliver = (id: string, events?: string[]) => call<{ redelivered: number }>('POST', path`/cluster/webhooks/${id}/redeliver/`, { body: { event_ids: events } })

@@ -15,6 +15,7 @@ import { Ago } from '../ui/time'
 import { Callout, Commands, Copy } from './parts'
 import { searchAddress } from './sessions-search'
 import { enableWebhook, getWebhook, listFailedEvents, listWebhooks, redeliver, rotateSecret, testWebhook, type FailedEvent, type Webhook } from './webhooks-api'
+import { canResend, canResendAny, describeProblem, describeRedelivery, describeSwitch } from './webhooks-state'
 
 export const Webhooks = ({ rest }: PageProps) => (rest ? <WebhookPage key={rest} id={rest} /> : <WebhookList />)
 
@@ -28,8 +29,7 @@ function WebhookList() {
       <Loaded from={webhooks}>
         {(list) => list.length === 0 ? (
           <Empty title="There are no webhooks.">
-            <p>A webhook tells your application about logins and logouts. Add one in a terminal, with an operator key:</p>
-            <Commands>{'(umask 077; holdfast webhooks create https://gateway.example/hook > hook.secret)'}</Commands>
+            <p>A webhook tells your application about logins and logouts.</p>
           </Empty>
         ) : (
           <Table
@@ -37,32 +37,26 @@ function WebhookList() {
             columns={[
               { title: 'Receiver', kind: 'name', cell: ({ id, url, description }) => <><a href={`/webhooks/${id}`}>{url}</a>{description && <small class="webhook-note">{description}</small>}</> },
               { title: 'State', cell: (webhook) => <State of={webhook} /> },
-              { title: 'Failed', kind: 'number', cell: ({ status }) => formatCount(status?.failed_events ?? 0) },
-              { title: 'Last success', kind: 'short', cell: ({ status }) => <Moment at={status?.last_success_at} /> },
+              { title: 'Given up', kind: 'number', cell: ({ status }) => formatCount(status.failed_events) },
+              { title: 'Last success', kind: 'short', cell: ({ status }) => <Moment at={status.last_success_at} /> },
             ]}
           />
         )}
       </Loaded>
+      <Section title="Add a webhook">
+        <p>Run this in a terminal, with an operator key. It saves the signing secret, which your receiver needs.</p>
+        <Commands>{'(umask 077; holdfast webhooks create https://gateway.example/hook > hook.secret)'}</Commands>
+      </Section>
     </Page>
   )
 }
 
 const Moment = ({ at }: { at: string | null | undefined }) => (at ? <Ago at={at} /> : <span class="dim">Never</span>)
 
-/** What is wrong with a webhook, the worst cause first. It is a warning, as in the findings of the cluster. */
-function describeProblem({ enabled, disabled_reason: reason, status }: Webhook): string | undefined {
-  if (status?.state === 'secret_unreadable') return 'Sends nothing, because its secret is lost: rotate it.'
-  if (!enabled) return `Disabled${reason ? `: ${reason}` : ''}`
-  if (status?.state === 'down') return 'The receiver is failing, and all events are waiting.'
-  if (status?.state === 'retrying') return `Events of ${plural(status.waiting_users, 'user')} are failing, and will be retried.`
-  if (status?.failed_events) return 'Works, but some events failed.'
-  return undefined
-}
-
 function State({ of: webhook }: { of: Webhook }) {
   const problem = describeProblem(webhook)
-  const reason = problem && webhook.status?.last_problem
-  return <><Mark level={problem ? 'warn' : 'ok'} /> {problem ?? 'Works'}{reason && <small class="webhook-note">{sentence(reason)}</small>}</>
+  const reason = problem && webhook.status.last_problem
+  return <><Mark level={problem ? 'warn' : 'ok'} /> {problem ?? 'Works'}{reason && <small class="webhook-note">Last problem: {sentence(reason)}</small>}</>
 }
 
 function WebhookPage({ id }: { id: string }) {
@@ -77,17 +71,18 @@ function WebhookPage({ id }: { id: string }) {
   const test = async () => {
     const { ok, problem = '', duration_ms: ms } = await testWebhook(id)
     if (ok) return `The receiver accepted a test event after ${formatDuration(ms)}.`
-    throw new Error(`The receiver rejected a test event. ${sentence(problem)}`)
+    throw new Error(`The test failed. ${sentence(problem)}`)
   }
   const sendAgain = (events?: string[]) => run(async () => {
-    const { redelivered } = await redeliver(id, events)
-    return redelivered > 0 ? `${plural(redelivered, 'event')} will be sent again.` : 'No event had failed. Waiting events are being sent now.'
+    const current = await getWebhook(id) // somebody may have disabled it since the last poll
+    return describeRedelivery(current, (await redeliver(id, events)).redelivered)
   })
+  const toggle = (before: Webhook) => run(async () => describeSwitch(before, await enableWebhook(id, !before.enabled)))
   const askToRotate = () => confirm({
     title: 'Give this webhook a new secret?', action: 'Rotate the secret', done: refresh,
     text: <p>The new secret is shown once. Give it to the receiver. For 24 hours, events are signed with both.</p>,
     act: async () => {
-      setSecret((await rotateSecret(id)).secret ?? '')
+      setSecret((await rotateSecret(id)).secret)
       return 'The webhook has a new secret.'
     },
   })
@@ -99,17 +94,31 @@ function WebhookPage({ id }: { id: string }) {
         <>
           <Button busy={busy} onClick={() => run(test)}>Send a test</Button>
           <Button busy={busy} onClick={askToRotate}>Rotate the secret</Button>
-          <Button busy={busy} onClick={() => run(async () => ((await enableWebhook(id, !data.enabled)).enabled ? 'The webhook continues where it stopped.' : 'The webhook is disabled, and its events wait.'))}>{data.enabled ? 'Disable' : 'Enable'}</Button>
+          <Button busy={busy} onClick={() => toggle(data)}>{data.enabled ? 'Disable' : 'Enable'}</Button>
           <a href="/webhooks">All webhooks</a>
         </>
       )}
     >
       <Freshness of={webhook} />
       {secret && <Secret text={secret} />}
-      <Loaded from={webhook}>{(found) => <Details of={found} />}</Loaded>
-      <Section title="Failed events" note="Still failing after 24 hours" actions={data && <Button busy={busy} onClick={() => sendAgain()}>Send all again</Button>}>
-        <Loaded from={failed}>{(events) => <FailedEvents of={events} sendAgain={sendAgain} />}</Loaded>
-      </Section>
+      <Loaded from={webhook}>
+        {(found) => (
+          <>
+            <Details of={found} />
+            <Section
+              title="Given-up events" note="Still failing after 24 hours"
+              actions={canResendAny(found, failed.data ?? []) && <Button busy={busy} onClick={() => sendAgain()}>Send all again</Button>}
+            >
+              <Loaded from={failed}>{(events) => <FailedEvents of={events} webhook={found} sendAgain={sendAgain} />}</Loaded>
+            </Section>
+            <Section title="Change or delete">
+              <p>Run these in a terminal, with an operator key. To see the other settings, add <code>--help</code>.</p>
+              <Commands>{`holdfast webhooks update ${found.id} --url NEW_URL`}</Commands>
+              <Commands>{`holdfast webhooks delete ${found.id}`}</Commands>
+            </Section>
+          </>
+        )}
+      </Loaded>
     </Page>
   )
 }
@@ -124,12 +133,13 @@ function Secret({ text }: { text: string }) {
 
 function Details({ of: webhook }: { of: Webhook }) {
   const { status } = webhook
+  const none = status.oldest_waiting_unknown ? 'Unknown' : 'None'
   const facts: [string, ComponentChildren][] = [
     ['Events', webhook.events.map((event) => event.replace('session.', '')).join(', ')],
     ['Tenant', webhook.tenant_id ?? 'All'],
-    ['Last success', <Moment at={status?.last_success_at} />],
-    ['Last failure', <Moment at={status?.last_failure_at} />],
-    ['Oldest waiting event', status?.oldest_waiting_at ? <Ago at={status.oldest_waiting_at} /> : 'None'],
+    ['Last success', <Moment at={status.last_success_at} />],
+    ['Last failure', <Moment at={status.last_failure_at} />],
+    ['Oldest waiting event', status.oldest_waiting_at ? <Ago at={status.oldest_waiting_at} /> : none],
   ]
   return (
     <>
@@ -139,17 +149,20 @@ function Details({ of: webhook }: { of: Webhook }) {
   )
 }
 
-function FailedEvents({ of: events, sendAgain }: { of: FailedEvent[]; sendAgain: (events: string[]) => void }) {
-  if (events.length === 0) return <p class="dim">No failed events.</p>
+function FailedEvents({ of: events, webhook, sendAgain }: { of: FailedEvent[]; webhook: Webhook; sendAgain: (events: string[]) => void }) {
+  if (events.length === 0) return <p class="dim">No events were given up.</p>
+  const action = (event: FailedEvent) => canResend(webhook, event)
+    ? <Button kind="quiet" onClick={() => sendAgain([event.event_id])}>Send again</Button>
+    : <span class="dim">{event.type && event.redelivery_requested && !webhook.status.skips_events ? 'Queued' : '–'}</span>
   return (
     <Table
-      caption="Failed events" rows={[...events].reverse()} rowKey={({ event_id: id }) => id}
+      caption="Given-up events" rows={[...events].reverse()} rowKey={({ event_id: id }) => id}
       columns={[
         { title: 'Event', kind: 'name', cell: ({ type = 'No longer kept' }) => type },
         { title: 'User', cell: ({ user_id: user, session_id: session }) => (user ? <a href={searchAddress({ kind: 'user', id: user })}>{user}</a> : session ?? <span class="dim">–</span>) },
         { title: 'Problem', cell: ({ problem, attempts }) => <>{sentence(problem)} <small class="dim">{plural(attempts, 'attempt')}</small></> },
-        { title: 'Failed', kind: 'short', cell: ({ failed_at: at }) => <Ago at={at} /> },
-        { title: 'Actions', kind: 'actions', cell: ({ event_id: id, redelivery_requested: sent }) => (sent ? <span class="dim">On its way</span> : <Button kind="quiet" onClick={() => sendAgain([id])}>Send again</Button>) },
+        { title: 'Given up', kind: 'short', cell: ({ failed_at: at }) => <Ago at={at} /> },
+        { title: 'Actions', kind: 'actions', cell: action },
       ]}
     />
   )

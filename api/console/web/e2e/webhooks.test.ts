@@ -1,0 +1,98 @@
+// What the page Webhooks and the commands say about real receivers. The tests share three nodes.
+import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { createServer, type ServerResponse } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { arrive, ask, cluster, firefox, first, inChromium, logIn, useNodes } from './nodes'
+
+const holdfast = (...line: string[]): string => cluster.run(line, { HOLDFAST_ADDR: first.address, HOLDFAST_KEY: cluster.operator })
+
+/** Creates a webhook for logins, with a receiver that lasts as long as the test. Returns its ID. */
+async function addWebhook(respond: (response: ServerResponse, body: string) => void): Promise<string> {
+  const receiver = createServer((request, response) => request.once('data', (body) => respond(response, `${body}`)))
+  await once(receiver.listen(0, '127.0.0.1'), 'listening')
+  const url = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`
+  const { id } = await ask<{ id: string }>(first, '/cluster/webhooks/', { body: { url, events: ['session.created'] } })
+  onTestFinished(() => {
+    holdfast('webhooks', 'delete', id)
+    receiver.close().closeAllConnections()
+  })
+  return id
+}
+
+inChromium('a webhook', () => {
+  useNodes()
+
+  test('says why it fails, and sends its events once the receiver works', async () => {
+    let status = 502
+    const received: string[] = []
+    const id = await addWebhook((response, body) => {
+      if (status === 204) received.push(body)
+      response.writeHead(status).end()
+    })
+    await logIn('erin', firefox)
+    const staff = await arrive('/webhooks')
+    const link = staff.page.getByRole('row', { name: /The receiver responded with status 502\./ }).getByRole('link')
+    await link.waitFor()
+    await staff.page.getByText('holdfast webhooks create').waitFor()
+    await link.click()
+    await staff.page.getByText(`holdfast webhooks update ${id}`).waitFor()
+    await staff.page.getByText(`holdfast webhooks delete ${id}`).waitFor()
+    await staff.press('Send a test')
+    await staff.told('The test failed. The receiver responded with status 502.')
+    await staff.press('Rotate the secret')
+    await staff.page.getByRole('dialog').getByRole('button', { name: 'Rotate the secret' }).click()
+    await staff.page.getByText('whsec_').waitFor()
+    await staff.inspect()
+    await staff.press('Send all again')
+    await staff.told(/^Waiting events are being retried now\.$/)
+    status = 204
+    await staff.press('Send all again')
+    await expect.poll(() => received.filter((body) => body.includes('erin')).length).toBe(1)
+    await staff.page.getByText('Works', { exact: true }).waitFor()
+    await staff.leave()
+  })
+
+  test('gives its receiver 15 seconds in a test', async () => {
+    let respond = (response: ServerResponse): unknown => setTimeout(() => response.end(), 6_000)
+    const id = await addWebhook((response) => respond(response))
+    const staff = await arrive(`/webhooks/${id}`)
+    await staff.press('Send a test')
+    await staff.told('The receiver accepted a test event')
+    respond = () => {}
+    await staff.press('Send a test')
+    const timeout = expect.objectContaining({ stdout: expect.stringMatching(/^the test failed: no response within 1[4-9]/) })
+    expect(() => holdfast('webhooks', 'test', id)).toThrow(timeout)
+    await staff.told(/^The test failed\. No response within 1[4-9]/)
+    await staff.leave()
+  })
+
+  test('keeps its events while it is disabled, but not across a restore', async () => {
+    const id = await addWebhook((response) => response.end())
+    const staff = await arrive(`/webhooks/${id}`)
+    const oldest = staff.page.getByText('Oldest waiting event').locator('+ dd')
+    await staff.press('Disable')
+    await staff.told('Disabled. Its events wait until you enable it.')
+    await expect.poll(async () => { // the leader may still deliver the first logins
+      await logIn('erin', firefox)
+      return oldest.textContent()
+    }, { interval: 1_000 }).not.toBe('None')
+    expect(await staff.page.getByRole('button', { name: 'Send all again' }).count()).toBe(0)
+    await staff.press('Enable')
+    await staff.told('The webhook continues where it stopped.')
+    await expect.poll(() => oldest.textContent()).toBe('None')
+
+    const folder = mkdtempSync(join(tmpdir(), 'holdfast-backup-'))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    holdfast('snapshot', 'save', join(folder, 'backup'))
+    holdfast('webhooks', 'delete', id)
+    holdfast('snapshot', 'restore', '--yes', join(folder, 'backup'))
+    await staff.page.getByText('Enabling it discards all earlier events.').waitFor()
+    await staff.press('Enable')
+    await staff.told('The webhook starts with the next event.')
+    await staff.leave(/status of 404/)
+  })
+})
