@@ -24,7 +24,7 @@ type StoredArchives interface {
 
 // ArchiveList lists the archives of all members.
 type ArchiveList struct {
-	// Newest is when the newest archive of this cluster was written, in RFC 3339 format. It is empty if there is none.
+	// Newest is when the newest undamaged archive of this cluster was written, in RFC 3339 format. It is empty if there is none.
 	Newest   string          `json:"newest,omitempty"`
 	Archives []StoredArchive `json:"archives"` // the newest first
 	Nodes    []ArchivingNode `json:"nodes"`
@@ -42,6 +42,7 @@ type StoredArchive struct {
 	// directory.
 	Former    bool `json:"former,omitempty"`
 	Encrypted bool `json:"encrypted,omitempty"`
+	Damaged   bool `json:"damaged,omitempty"` // its last verification has failed
 }
 
 // ArchivingNode says how a member writes archives.

@@ -143,12 +143,13 @@ type Details struct {
 
 // Archive describes the archives that a member writes into its --snapshot-dir.
 type Archive struct {
-	At              string `json:"at,omitempty"`     // when the newest one was written, in RFC 3339 format; empty if there is none
-	Bytes           int64  `json:"bytes"`            // size of the newest one
-	Failures        uint64 `json:"failures"`         // archives that failed since the process started
-	Failing         bool   `json:"failing"`          // the last attempt failed
-	Running         bool   `json:"running"`          // an archive is being written
-	ScheduleSeconds int64  `json:"schedule_seconds"` // time between two archives; 0 if they are written on demand only
+	At              string `json:"at,omitempty"`      // when the newest one was written, in RFC 3339 format; empty if there is none
+	Bytes           int64  `json:"bytes"`             // size of the newest one
+	Damaged         bool   `json:"damaged,omitempty"` // the newest one has failed its verification
+	Failures        uint64 `json:"failures"`          // archives that failed since the process started
+	Failing         bool   `json:"failing"`           // the last attempt failed
+	Running         bool   `json:"running"`           // an archive is being written
+	ScheduleSeconds int64  `json:"schedule_seconds"`  // time between two archives; 0 if they are written on demand only
 }
 
 // Counters count what a member has done since its process started, and what the cluster has done since it began.

@@ -17,8 +17,11 @@ const backupRemedy = "set --snapshot-schedule and --snapshot-dir on a node, or r
 const failedBackupRemedy = "if its --snapshot-dir lacks space, delete old backups or use a larger, separate disk; " +
 	"otherwise, check the directory's owner, and read its log: "
 
+const damagedBackupRemedy = "check the disk of its --snapshot-dir; then press Save now on the console's Backups page, " +
+	"or wait for the next scheduled backup"
+
 // WithSavedBackup revises the findings of Report if `holdfast snapshot save` has run recently, which the status doesn't show. Such a
-// backup doesn't make up for a schedule that is late, or for a node whose last backup failed.
+// backup doesn't make up for a schedule that is late, or for a node whose last backup failed or is damaged.
 func WithSavedBackup(found []Finding, s clusterstatus.Status, saved, now time.Time) []Finding {
 	at := slices.IndexFunc(found, func(f Finding) bool { return f.Remedy == backupRemedy })
 	scheduled := slices.ContainsFunc(s.Members, func(m clusterstatus.Member) bool { return m.Archive != nil && m.Archive.ScheduleSeconds > 0 })
@@ -29,9 +32,10 @@ func WithSavedBackup(found []Finding, s clusterstatus.Status, saved, now time.Ti
 }
 
 // archivesFound checks the archives that the members write to their --snapshot-dir: whether there are any, how old the newest is,
-// and whether the last attempt failed.
+// whether it's damaged, and whether the last attempt failed.
 func archivesFound(s clusterstatus.Status, now time.Time) []Finding {
 	var newest time.Time
+	var damaged bool
 	who, schedule, pending := "", int64(0), false // schedule is the shortest interval in seconds
 	for _, m := range s.Members {
 		a := m.Archive
@@ -45,8 +49,8 @@ func archivesFound(s clusterstatus.Status, now time.Time) []Finding {
 		if a.ScheduleSeconds > 0 && (schedule == 0 || a.ScheduleSeconds < schedule) {
 			schedule = a.ScheduleSeconds
 		}
-		if at, err := time.Parse(time.RFC3339Nano, a.At); err == nil && at.After(newest) {
-			newest, who = at, m.ID
+		if at, err := time.Parse(time.RFC3339Nano, a.At); err == nil && (at.After(newest) || at.Equal(newest) && a.Damaged) {
+			newest, who, damaged = at, m.ID, a.Damaged
 		}
 	}
 	due := BackupDue
@@ -59,6 +63,8 @@ func archivesFound(s clusterstatus.Status, now time.Time) []Finding {
 		return nil
 	case newest.IsZero():
 		return []Finding{Warning("archives", backupRemedy, "no node has a backup of the current cluster in its --snapshot-dir")}
+	case damaged:
+		return []Finding{Warning("archives", damagedBackupRemedy, "the newest backup, on %s, is damaged", who)}
 	case age > due:
 		return []Finding{Warning("archives", backupRemedy, "the newest backup is %s old, on %s", output.Days(age), who)}
 	}

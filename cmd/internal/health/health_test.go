@@ -119,6 +119,7 @@ func TestReport_FindsProblemsWithRemedies(t *testing.T) {
 		{"no backup", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { two.Archive = nil }, Warn, "archives", "no node has a backup", "--snapshot-schedule"},
 		{"a late archive", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { two.Archive.At = ago(3 * time.Hour) }, Warn, "archives", "3h old, on n2", "read the logs"},
 		{"a failed archive", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { two.Archive.Failing = true }, Warn, "archives", "the last backup of n2 failed", "--snapshot-dir"},
+		{"a damaged archive", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { two.Archive.Damaged = true }, Warn, "archives", "on n2, is damaged", "Save now"},
 		{"what a member has found", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) {
 			two.Findings = []Finding{Warning("reload", "systemctl reload holdfast", "keys.json was changed")}
 		}, Warn, "reload", "n2 reports that keys.json was changed", "systemctl reload"},
@@ -246,6 +247,19 @@ func TestDiffer_ComparesPoliciesWithinRelease(t *testing.T) {
 	s.Members[2].Version = "v2"
 	if Differ(s, "flags") {
 		t.Error("a later release computes another digest")
+	}
+}
+
+func TestArchives_NewerBackupOfAnyNodeClearsDamage(t *testing.T) {
+	now := time.Now()
+	for later, want := range map[time.Duration]clusterstatus.Level{-time.Minute: Warn, 0: Warn, time.Minute: OK} {
+		s := clusterstatus.Status{Members: []clusterstatus.Member{
+			{ID: "n1", Archive: &clusterstatus.Archive{At: now.Add(later).Format(time.RFC3339)}},
+			{ID: "n2", Archive: &clusterstatus.Archive{At: now.Format(time.RFC3339), Damaged: true}},
+		}}
+		if found := archivesFound(s, now.Add(time.Hour)); Worst(found) != want {
+			t.Errorf("a good backup %v later: %+v", later, found)
+		}
 	}
 }
 

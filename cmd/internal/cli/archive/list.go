@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
+	"github.com/holdfastdb/holdfast/cmd/internal/server/backup"
 	"github.com/holdfastdb/holdfast/snapshot/encryption"
 )
 
@@ -27,6 +28,9 @@ func List(ctx context.Context, r *remote.Remote, c output.Console) error {
 	}
 	rows := make([][]any, 0, len(list.Archives))
 	for _, a := range list.Archives {
+		if a.Damaged {
+			a.Name += " (damaged)"
+		}
 		rows = append(rows, []any{a.At, a.Node, a.Bytes, a.Name})
 	}
 	output.WriteTable(c.Out, []any{"written", "node", "bytes", "name"}, rows)
@@ -46,10 +50,24 @@ func (s Source) path() string {
 	if s.stored.Name == "" {
 		return "/cluster/snapshot"
 	}
-	return "/cluster/archives/" + url.PathEscape(s.stored.Node) + "/" + url.PathEscape(s.stored.Name) + "/file/"
+	return s.contentsPath() + "file/"
 }
 
-// Newest stands for the cluster's newest stored archive in place of a name.
+func (s Source) contentsPath() string {
+	return "/cluster/archives/" + url.PathEscape(s.stored.Node) + "/" + url.PathEscape(s.stored.Name) + "/"
+}
+
+// reportDamage has the node verify a stored archive that arrived damaged, so that it stops offering the file.
+func (s Source) reportDamage(ctx context.Context, r *remote.Remote, fault error) {
+	if s.stored.Name == "" || !backup.IsDamage(fault) {
+		return
+	}
+	if response, _, err := r.Download(ctx, s.contentsPath()); err == nil { // Ask would give up on a large archive
+		response.Body.Close()
+	}
+}
+
+// Newest stands for the cluster's newest undamaged archive in place of a name.
 const Newest = "newest"
 
 // FindStored returns the stored archive with this name. If it's already encrypted, it can't have other recipients.
@@ -58,13 +76,18 @@ func FindStored(ctx context.Context, r *remote.Remote, name string, to encryptio
 	if err := r.Ask(ctx, http.MethodGet, "/cluster/archives/", &list); err != nil {
 		return Source{}, err
 	}
-	at := slices.IndexFunc(list.Archives, func(a operator.StoredArchive) bool { return a.Name == path.Base(name) || name == Newest && !a.Former })
+	wanted := func(a operator.StoredArchive) bool { return a.Name == path.Base(name) || name == Newest && !a.Former }
+	stored := slices.ContainsFunc(list.Archives, wanted)
+	list.Archives = slices.DeleteFunc(list.Archives, func(a operator.StoredArchive) bool { return a.Damaged })
+	at := slices.IndexFunc(list.Archives, wanted)
 	former := describeFormer(list.Archives)
 	switch {
 	case name == Newest && list.Unused && former != "":
 		return Source{}, fmt.Errorf("this cluster has never stored a session or item, so its own backups are empty. "+
 			"To restore a lost cluster, replace newest with the name of a backup from before the loss.\n"+
 			"This is the last backup of each former cluster (holdfast snapshot list shows all):%s", former)
+	case at < 0 && stored:
+		return Source{}, errors.New("the backup is damaged: holdfast snapshot list shows the others, and holdfast snapshot save downloads a new one")
 	case at < 0 && name == Newest:
 		return Source{}, errors.New("no running node has a backup since the cluster's last restore: holdfast snapshot list shows older ones, and what fails")
 	case at < 0:

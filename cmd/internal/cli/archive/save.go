@@ -49,6 +49,7 @@ func Save(ctx context.Context, stderr io.Writer, r *remote.Remote, from Source, 
 	}
 	_ = durable.InheritOwner(part) // network drives may reject this, and the archive is good nevertheless
 	info, digest, err := from.receive(ctx, stderr, part, response, to)
+	from.reportDamage(ctx, r, err)
 	if err = errors.Join(err, durable.Close(part)); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: the download is incomplete: %w", addr, err), os.Remove(part.Name()))
 	}
@@ -70,9 +71,9 @@ func (s Source) receive(ctx context.Context, stderr, w io.Writer, response *http
 	bar := output.NewByteBar(stderr, "save", response.ContentLength)
 	defer bar.Close()
 	if s.stored.Encrypted { // only the digest in its name can be checked
-		contents, digest := backup.DescribeEncrypted(s.stored.Name, io.TeeReader(response.Body, io.MultiWriter(w, bar)), response.ContentLength)
-		if !contents.Whole {
-			return nil, "", errors.New(contents.Fault)
+		contents, digest, err := backup.DescribeEncrypted(s.stored.Name, io.TeeReader(response.Body, io.MultiWriter(w, bar)), response.ContentLength)
+		if err != nil {
+			return nil, "", err
 		}
 		return &Info{File: "-", ArchiveContents: contents, unopened: true}, digest, nil
 	}
@@ -103,6 +104,7 @@ func Stream(ctx context.Context, c output.Console, r *remote.Remote, from Source
 	}
 	defer response.Body.Close()
 	info, _, err := from.receive(ctx, c.Err, c.Out, response, to)
+	from.reportDamage(ctx, r, err)
 	if err == nil {
 		err = syncFile(c.Out)
 	}

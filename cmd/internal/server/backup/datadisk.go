@@ -72,17 +72,20 @@ func (d *dataDisk) displaced(size int64, older, surplus []keptArchive, every tim
 }
 
 // byWorth sorts archives so that those to delete first come last. An archive that follows another within half an interval
-// is an extra save, and is worth less than any scheduled one. So saves during an incident replace each other.
+// is an extra save, and is worth less than any scheduled one. So saves during an incident replace each other. A damaged
+// archive is worth the least.
 func byWorth(newestFirst []keptArchive, every time.Duration) []keptArchive {
 	var planned, onDemand []keptArchive
-	for i, a := range newestFirst {
-		if i+1 < len(newestFirst) && a.at.Sub(newestFirst[i+1].at).Abs() < every/2 {
+	good := undamaged(newestFirst)
+	for i, a := range good {
+		if i+1 < len(good) && a.at.Sub(good[i+1].at).Abs() < every/2 {
 			onDemand = append(onDemand, a)
 		} else {
 			planned = append(planned, a)
 		}
 	}
-	return append(planned, onDemand...)
+	damaged := slices.DeleteFunc(slices.Clone(newestFirst), func(a keptArchive) bool { return !a.damaged })
+	return slices.Concat(planned, onDemand, damaged)
 }
 
 func bytesOf(archives []keptArchive) (sum int64) {

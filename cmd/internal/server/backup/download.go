@@ -25,6 +25,8 @@ type filePart struct {
 	Data []byte `json:"data"`
 }
 
+var errKnownDamaged = errors.New("it's damaged, so choose another one")
+
 // readPart reads a part of an archive in the directory.
 func (s *Schedule) readPart(ctx context.Context, r partRequest) (filePart, error) {
 	if s == nil || !scheduledPattern.MatchString(r.Name) {
@@ -36,6 +38,9 @@ func (s *Schedule) readPart(ctx context.Context, r partRequest) (filePart, error
 			return filePart{}, err
 		}
 		defer file.Close()
+		if r.Offset == 0 && s.knownDamaged(r.Name) {
+			return filePart{}, errKnownDamaged
+		}
 		data, err := io.ReadAll(io.NewSectionReader(file, r.Offset, partBytes))
 		return filePart{file.size, data}, err
 	})

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"hash"
 	"io"
 	"strconv"
@@ -15,6 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/session"
+	"github.com/holdfastdb/holdfast/snapshot"
 	"github.com/holdfastdb/holdfast/snapshot/encryption"
 )
 
@@ -43,7 +45,7 @@ func CheckDigest(r io.Reader, digest string) error {
 		return err
 	}
 	if shortDigest(sum) != digest {
-		return errors.New("the file differs from what was written")
+		return fmt.Errorf("%w: the file differs from what was written", snapshot.ErrDamaged)
 	}
 	return nil
 }
@@ -67,16 +69,18 @@ func encrypting(save SaveFunc, to encryption.Recipients, digest *string) SaveFun
 }
 
 // DescribeEncrypted says what anyone without the key knows about an encrypted archive: what its name says, and whether the file is unchanged.
-func DescribeEncrypted(name string, file io.Reader, size int64) (_ operator.ArchiveContents, digest string) {
+// The error is the contents' Fault.
+func DescribeEncrypted(name string, file io.Reader, size int64) (_ operator.ArchiveContents, digest string, err error) {
 	parts := scheduledPattern.FindStringSubmatch(name)
 	if parts == nil {
-		return operator.ArchiveContents{Encrypted: true, Fault: "the name isn't that of a stored backup"}, ""
+		err = errors.New("the name isn't that of a stored backup")
+		return operator.ArchiveContents{Encrypted: true, Fault: err.Error()}, "", err
 	}
 	index, _ := strconv.ParseUint(parts[2], 10, 64)
 	at, _ := time.Parse(scheduleTime, parts[3])
 	contents := operator.ArchiveContents{Whole: true, Encrypted: true, Cluster: parts[1], Index: index, At: at.Format(time.RFC3339), Bytes: size}
-	if err := CheckDigest(file, parts[4]); err != nil {
+	if err = CheckDigest(file, parts[4]); err != nil {
 		contents.Whole, contents.Fault = false, err.Error()
 	}
-	return contents, parts[4]
+	return contents, parts[4], err
 }

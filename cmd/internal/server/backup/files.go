@@ -44,6 +44,8 @@ type keptArchive struct {
 	at    time.Time
 	state session.Index // the state that it contains
 	bytes int64
+
+	damaged bool // its last verification has failed
 }
 
 // archives lists this cluster's archives, the newest first. The order is that of the log index, because clocks may be
@@ -56,11 +58,11 @@ func (s *Schedule) archives(ctx context.Context) ([]keptArchive, error) {
 
 // allArchives lists the archives in the folder, also those of other clusters. In each cluster, the newest comes first.
 func (s *Schedule) allArchives(ctx context.Context) ([]keptArchive, error) {
-	return try(ctx, s.folder, folderPatience, func() ([]keptArchive, error) { return archivesIn(s.folder.path) })
+	return try(ctx, s.folder, folderPatience, s.readFolder)
 }
 
-func archivesIn(dir string) ([]keptArchive, error) {
-	entries, err := os.ReadDir(dir)
+func (s *Schedule) readFolder() ([]keptArchive, error) {
+	entries, err := os.ReadDir(s.folder.path)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +76,7 @@ func archivesIn(dir string) ([]keptArchive, error) {
 		at, timeErr := time.Parse(scheduleTime, parts[3])
 		info, infoErr := entry.Info()
 		if indexErr == nil && timeErr == nil && infoErr == nil { // otherwise the name is invalid, or the file was deleted
-			kept = append(kept, keptArchive{entry.Name(), at, state, info.Size()})
+			kept = append(kept, keptArchive{entry.Name(), at, state, info.Size(), s.knownDamaged(entry.Name())})
 		}
 	}
 	slices.SortFunc(kept, func(a, b keptArchive) int {
@@ -107,7 +109,7 @@ func (s *Schedule) report(ctx context.Context) nodeArchives {
 	for _, a := range all[:min(len(all), maxListedArchives)] {
 		r.Archives = append(r.Archives, operator.StoredArchive{
 			Name: a.name, At: a.at.Format(time.RFC3339), Bytes: a.bytes, Index: a.state.String(), Former: a.state.Cluster != own,
-			Encrypted: strings.HasSuffix(a.name, encryption.Suffix),
+			Encrypted: strings.HasSuffix(a.name, encryption.Suffix), Damaged: a.damaged,
 		})
 	}
 	return r
@@ -122,13 +124,13 @@ func (s *Schedule) Status() *clusterstatus.Archive {
 		Failures: s.fails.Load(), Failing: s.failing.Load() != nil, Running: s.running.Load(), ScheduleSeconds: int64(s.cfg.Every / time.Second),
 	}
 	if last := s.newest(); last != nil {
-		a.At, a.Bytes = last.at.UTC().Format(time.RFC3339), last.bytes
+		a.At, a.Bytes, a.Damaged = last.at.UTC().Format(time.RFC3339), last.bytes, last.damaged
 	}
 	return a
 }
 
-// contents reads an archive of the directory to its end. The name comes from a request: it must be that of an archive, and
-// os.Root keeps symbolic links from leading out of the directory.
+// contents reads an archive of the directory to its end, and remembers whether it's damaged. The name comes from a request: it
+// must be that of an archive, and os.Root keeps symbolic links from leading out of the directory.
 func (s *Schedule) contents(ctx context.Context, name string) (operator.ArchiveContents, error) {
 	if s == nil || !scheduledPattern.MatchString(name) {
 		return operator.ArchiveContents{}, errNoArchive
@@ -148,15 +150,7 @@ func (s *Schedule) contents(ctx context.Context, name string) (operator.ArchiveC
 	}
 	defer s.folder.do(ctx, folderPatience, file.Close) //nolint:errcheck // nothing was written
 	in := bufio.NewReaderSize(folderFile{ctx: ctx, folder: s.folder, from: file}, 1<<20)
-	if strings.HasSuffix(name, encryption.Suffix) {
-		contents, _ := DescribeEncrypted(name, in, file.size)
-		return contents, ctx.Err()
-	}
-	held, err := format.ReadArchive(ctx, in, nil)
-	if ctx.Err() != nil {
-		return operator.ArchiveContents{}, ctx.Err()
-	}
-	return Describe(&held, file.size, err), nil
+	return s.verify(ctx, name, in, file.size)
 }
 
 // Describe describes an archive from the results of format.ReadArchive and the size of its file.

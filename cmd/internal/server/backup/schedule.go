@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -50,6 +51,8 @@ type Schedule struct {
 	asked chan chan struct{} // requests for an archive; Run closes the channel that it receives once the archive has begun
 	reads chan struct{}      // holds one value for each archive that is being read
 
+	unmarked sync.Map // names of damaged archives whose mark couldn't be written, as on a disk that became read-only
+
 	running atomic.Bool // an archive is being written
 	crowded atomic.Bool // the last archive has replaced older ones early
 	last    atomic.Pointer[scheduled]
@@ -75,7 +78,7 @@ func NewSchedule(cfg Config) (*Schedule, error) {
 
 // Figures are a schedule's metrics.
 type Figures struct {
-	Newest            time.Time     // zero if there is no archive
+	Newest            time.Time     // zero if there is no archive; damaged ones don't count
 	Bytes             int64         // of the newest archive
 	Took              time.Duration // 0 if an earlier process wrote the newest archive
 	Written, Failures uint64
@@ -84,7 +87,11 @@ type Figures struct {
 // Figures returns the metrics.
 func (s *Schedule) Figures() Figures {
 	f := Figures{Written: s.made.Load(), Failures: s.fails.Load()}
-	if last := s.newest(); last != nil {
+	last := s.newest()
+	if last != nil && last.damaged {
+		last = last.fallback
+	}
+	if last != nil {
 		f.Newest, f.Bytes, f.Took = last.at, last.bytes, last.took
 	}
 	return f
@@ -96,6 +103,19 @@ type scheduled struct {
 	bytes   int64
 	took    time.Duration
 	cluster uint64
+
+	damaged  bool
+	fallback *scheduled // if it's damaged: the newest archive that isn't, or nil
+}
+
+// describeLatest describes the archive that was written last. "kept" must not be empty.
+func describeLatest(kept []keptArchive, now time.Time) *scheduled {
+	a := latest(kept, now)
+	last := &scheduled{at: a.at, bytes: a.bytes, cluster: a.state.Cluster, damaged: a.damaged}
+	if good := undamaged(kept); a.damaged && len(good) > 0 {
+		last.fallback = describeLatest(good, now)
+	}
+	return last
 }
 
 // newest returns the newest archive, or nil if there is none since the last restore.
@@ -207,9 +227,9 @@ func (s *Schedule) due(ctx context.Context, now time.Time) time.Duration {
 	if err != nil || len(kept) == 0 {
 		return 0 // s.write reports it if the folder cannot be read
 	}
-	last := latest(kept, now)
+	last := describeLatest(kept, now)
 	if s.newest() == nil {
-		s.last.Store(&scheduled{at: last.at, bytes: last.bytes, cluster: last.state.Cluster})
+		s.last.Store(last)
 	}
 	return max(0, min(s.cfg.Every, last.at.Add(s.cfg.Every).Sub(now)))
 }
@@ -376,7 +396,12 @@ func (s *Schedule) retain(ctx context.Context, disk *dataDisk, added string) err
 	}
 	return s.folder.do(ctx, folderPatience, func() (err error) {
 		for _, a := range old {
-			err = errors.Join(err, datadir.RemoveIfThere(filepath.Join(s.folder.path, a.name)))
+			path := filepath.Join(s.folder.path, a.name)
+			failed := datadir.RemoveIfThere(path)
+			if failed == nil { // a damaged archive that stays must keep its mark
+				failed = datadir.RemoveIfThere(path + markSuffix)
+			}
+			err = errors.Join(err, failed)
 		}
 		return err
 	})
@@ -385,18 +410,26 @@ func (s *Schedule) retain(ctx context.Context, disk *dataDisk, added string) err
 // surplus returns the archives to delete, so that the newest s.cfg.Keep remain. Archives that another one has followed within half
 // an interval are counted separately: otherwise an operator who saves several times during an incident would delete the
 // archives from before it. Archives written after a rollback of the data disk are also counted separately, because their indexes
-// are lower than those of older archives. "kept" must be sorted by index, highest first.
+// are lower than those of older archives. Damaged archives don't count, and stay until s.cfg.Keep good ones have followed them.
+// "kept" must be sorted by index, highest first.
 func (s *Schedule) surplus(kept []keptArchive) (old []keptArchive) {
 	var planned, additional int
 	var next time.Time // of the last one that counts as planned
-	for i, a := range kept {
+	good := undamaged(kept)
+	for _, a := range kept {
+		if a.damaged {
+			if planned+additional >= s.cfg.Keep {
+				old = append(old, a)
+			}
+			continue
+		}
 		count := &planned
-		if i > 0 && next.Sub(a.at) < s.cfg.Every/2 {
+		if planned > 0 && next.Sub(a.at) < s.cfg.Every/2 {
 			count = &additional
 		} else {
 			next = a.at
 		}
-		if *count++; *count > s.cfg.Keep && a != latest(kept, time.Now()) {
+		if *count++; *count > s.cfg.Keep && a != latest(good, time.Now()) {
 			old = append(old, a)
 		}
 	}

@@ -261,11 +261,11 @@ func TestSchedule_LeavesRoomForLoginsOnTheDataDisk(t *testing.T) {
 				path := filepath.Join(dir, scheduledName(session.Index{Cluster: scheduleCluster}, made, ""))
 				must.Do(t, os.WriteFile(path, make([]byte, bytes), 0o600))
 			}
-			used := func() int64 { return bytesOf(must.Get(archivesIn(dir))(t)) }
+			s, _ := newTestSchedule(dir, time.Hour, 4)
+			used := func() int64 { return bytesOf(must.Get(s.readFolder())(t)) }
 			capacity, unfinished := mark+c.spare+used(), int64(0)
 			free := func() int64 { return capacity - used() - unfinished }
 
-			s, _ := newTestSchedule(dir, time.Hour, 4)
 			s.cfg.Room = &room.Room{
 				Mark: mark, Disk: func() (int64, int64) { return free(), 1 << 40 }, Table: func() (int64, int64) { return 0, 0 },
 			}

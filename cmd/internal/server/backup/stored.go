@@ -75,7 +75,7 @@ func mergeArchives(reports []nodeArchives) operator.ArchiveList {
 		for _, archive := range r.Archives {
 			archive.Node = r.Node
 			list.Archives = append(list.Archives, archive)
-			if !archive.Former {
+			if !archive.Former && !archive.Damaged {
 				list.Newest = max(list.Newest, archive.At) // all times are in UTC and have the same length
 			}
 		}

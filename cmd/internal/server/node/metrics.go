@@ -175,7 +175,7 @@ func (s *Server) exportScrubs(to scrape) {
 
 func (s *Server) exportArchives(to scrape) {
 	f := s.schedule.Figures()
-	to.gauge("archive_last_success_timestamp_seconds", "When the newest backup was written, in Unix seconds; 0 if there is none.", math.Floor(unixSeconds(f.Newest)))
+	to.gauge("archive_last_success_timestamp_seconds", "When the newest backup without known damage was written, in Unix seconds; 0 if there is none.", math.Floor(unixSeconds(f.Newest)))
 	to.gauge("archive_bytes", "Size in bytes of the newest backup in --snapshot-dir.", float64(f.Bytes))
 	to.gauge("archive_seconds", "Seconds it took to write the newest backup; 0 if an earlier process wrote it.", f.Took.Seconds())
 	to.counter("archive_failures_total", "Failed attempts to write a backup to --snapshot-dir.", f.Failures)

@@ -11,6 +11,8 @@ export interface Archive {
   /** It is from before a restore, or from another cluster. */
   former?: boolean
   encrypted?: boolean
+  /** Its last verification has failed. */
+  damaged?: boolean
 }
 
 /** What a node says about its archives. */
@@ -31,7 +33,7 @@ export interface ArchiveNode {
 }
 
 export interface Archives {
-  /** Time of the newest archive of this cluster. */
+  /** Time of the newest undamaged archive of this cluster. */
   newest?: string
   /** Newest first. */
   archives: Archive[]
@@ -41,7 +43,7 @@ export interface Archives {
 export const getArchives = (signal?: AbortSignal) => call<Archives>('GET', '/cluster/archives/', { signal })
 
 /** The address from which a stored archive is downloaded. */
-export const archiveFile = ({ node, name }: Archive) => path`/cluster/archives/${node}/${name}/file/`
+export const archiveFile = ({ node, name }: Pick<Archive, 'node' | 'name'>) => path`/cluster/archives/${node}/${name}/file/`
 
 /** Begins an archive, on a node that the cluster chooses. */
 export const saveArchive = () => call<{ node: string }>('POST', '/cluster/archives/', { body: {} })

@@ -1,4 +1,4 @@
-// One archive: what it contains, and how to restore it.
+// One archive: what it contains, and how to download and restore it.
 import { useEffect, useRef } from 'preact/hooks'
 import { getStatus } from '../api'
 import { usePoll } from '../poll'
@@ -8,7 +8,7 @@ import { Trouble } from '../ui/notes'
 import { Facts, Page, Section } from '../ui/page'
 import { Ago } from '../ui/time'
 import { archivePath, restoreCommands } from './backups-restore'
-import { getArchives, getContents, type Contents } from './backups-api'
+import { archiveFile, getArchives, getContents, type Contents } from './backups-api'
 import { Callout, Commands } from './parts'
 
 /** The address of an archive's page. */
@@ -24,8 +24,6 @@ export function ArchivePage({ node, name }: { node: string; name: string }) {
 
   const archive = archives.data?.archives.find((each) => each.node === node && each.name === name)
   const dir = archives.data?.nodes.find((each) => each.node === node)?.dir
-  // An address that somebody has sent must not lead to commands for another file.
-  const usable = contents.data ? contents.data.whole : archive !== undefined
   const addr = status.data?.members.find(({ id }) => id === node)?.http_addr
   return (
     <div ref={top}>
@@ -38,9 +36,13 @@ export function ArchivePage({ node, name }: { node: string; name: string }) {
         <Section title="Contents">
           {contents.data ? <Counts of={contents.data} /> : contents.problem ? <Trouble problem={contents.problem} retry={contents.refresh} /> : <p role="status"><progress aria-label="Reading" /> Reading the backup…</p>}
         </Section>
-        {usable && (
-          <Section title="Restore">
-            <p>In a terminal on {node}, with an operator key:</p>
+        {/* Only for a verified file: an address that somebody has sent must not lead to commands for another one. */}
+        {contents.data?.whole && (
+          <Section title="Download or restore">
+            <p>
+              <a href={archiveFile({ node, name })} download>Download this {contents.data.encrypted ? 'encrypted' : 'unencrypted'} backup</a>,
+              or restore it in a terminal on {node}, with an operator key:
+            </p>
             <Commands>{restoreCommands(archivePath(dir ?? '', name), addr)}</Commands>
             <ul class="points">
               <li>The command verifies the backup, shows what it contains, and asks before it changes anything. The cluster keeps serving requests.</li>

@@ -8,9 +8,9 @@ const hourMS = 60 * minuteMS
 /** Nodes that can write archives. */
 export const archivingNodes = ({ nodes }: Archives): ArchiveNode[] => nodes.filter(({ dir }) => dir)
 
-/** The newest encrypted archive of a node that still encrypts: one whose last archive is encrypted. */
-export const newestEncrypted = ({ archives }: Archives): Archive | undefined =>
-  archives.find((archive) => archive.encrypted && archives.find(({ node }) => node === archive.node) === archive)
+/** The encrypted archives of the nodes that still encrypt: those whose last archive is encrypted. Newest first. */
+export const encryptedArchives = ({ archives }: Archives): Archive[] =>
+  archives.filter((archive) => archive.encrypted && archives.find(({ node }) => node === archive.node)?.encrypted)
 
 /** "one an hour", "one every 6 h" */
 export function formatPlan(everyMS: number): string {

@@ -13,7 +13,7 @@ import { Table } from '../ui/table'
 import { Ago, now } from '../ui/time'
 import { archiveAddress, ArchivePage } from './backups-archive'
 import { archiveFile, getArchives, saveArchive, type Archive, type ArchiveNode, type Archives } from './backups-api'
-import { archiveKey, archivingNodes, beginSave, followSave, formatPlan, newestEncrypted, silent, troubleOf, type Save } from './backups-judgement'
+import { archiveKey, archivingNodes, beginSave, encryptedArchives, followSave, formatPlan, silent, troubleOf, type Save } from './backups-judgement'
 import { Commands } from './parts'
 
 export function Backups(_: PageProps) {
@@ -86,14 +86,17 @@ function useSave(data: Archives | undefined, refresh: () => void) {
 
 function Newest({ of: data, save }: { of: Archives; save: Save | 'asked' | undefined }) {
   const finding = health.value.data?.findings.find(({ subject }) => subject === 'archives')
-  const newest = data.archives.find(({ former }) => !former)
+  const own = data.archives.filter(({ former }) => !former)
+  const newest = own.find(({ damaged }) => !damaged)
+  const skipped = own[0]?.damaged
   useEffect(() => health.value.refresh(), [data.newest])
   const writing = data.nodes.filter(({ running }) => running).map(({ node }) => node)
   return (
     <section class="newest" aria-label="Newest backup">
-      <p class="newest-age">{data.newest ? <Ago at={data.newest} /> : silent(data).length > 0 ? 'Unknown' : 'None yet'}</p>
+      <p class="newest-age">{data.newest ? <Ago at={data.newest} /> : silent(data).length > 0 ? 'Unknown' : skipped ? 'None usable' : 'None yet'}</p>
+      {skipped && newest && <p class="newest-text">The newest backup without known damage is on {newest.node}.</p>}
       {/* A passed check repeats the age, as of another moment than the line above. */}
-      {finding?.level === 'ok' ? newest && <p class="newest-text"><Mark level="ok" /> The newest backup is on {newest.node}.</p>
+      {finding?.level === 'ok' ? newest && !skipped && <p class="newest-text"><Mark level="ok" /> The newest backup is on {newest.node}.</p>
         : finding && <p class="newest-text"><Mark level={finding.level} /> {sentence(finding.text)} {finding.remedy && sentence(finding.remedy)}</p>}
       <p class="newest-progress" role="status">
         {typeof save === 'object' ? (
@@ -121,7 +124,17 @@ function ArchiveTable({ of: archives }: { of: Archive[] }) {
           columns={[
             { title: 'Age', kind: 'name', cell: ({ node, name, at }) => <a href={archiveAddress(node, name)}><Ago at={at} /></a> },
             { title: 'Written', kind: 'short', cell: ({ at }) => <>{formatDay(Date.parse(at), now.value)}, {formatClock(Date.parse(at))}</> },
-            { title: 'Node', cell: ({ node, former, encrypted }) => <>{node}{encrypted && <> <Badge>encrypted</Badge></>}{former && <> <Badge>former cluster ID</Badge></>}</> },
+            {
+              title: 'Node',
+              cell: ({ node, damaged, encrypted, former }) => (
+                <>
+                  {node}
+                  {damaged && <> <Badge tone="fail">damaged</Badge></>}
+                  {encrypted && <> <Badge>encrypted</Badge></>}
+                  {former && <> <Badge>former cluster ID</Badge></>}
+                </>
+              ),
+            },
             { title: 'Size', kind: 'number', cell: ({ bytes }) => formatBytes(bytes) },
           ]}
         />
@@ -159,15 +172,17 @@ function Nodes({ of: nodes }: { of: ArchiveNode[] }) {
 
 /** Offers a download. A new backup is never encrypted, so nodes that encrypt theirs, or may do so, offer a stored one. */
 function Elsewhere({ of: data }: { of: Archives }) {
-  const encrypted = newestEncrypted(data)
+  const candidates = encryptedArchives(data)
+  const encrypts = candidates.length > 0
+  const encrypted = candidates.find(({ damaged }) => !damaged)
   return (
     <Section title="Keep a copy elsewhere">
       <p>
         {encrypted ? <><a href={archiveFile(encrypted)} download>Download the newest encrypted backup</a>, written <Ago at={encrypted.at} />.</>
-          : data.archives.length > 0 ? <><Download />.</> : 'Save a backup, and then download it here.'}
+          : data.archives.length > 0 && !encrypts ? <><Download />.</> : 'Save a backup, and then download it here.'}
         {' '}To download a new backup in a terminal, with an operator key:
       </p>
-      <Commands>{encrypted ? 'holdfast snapshot save --encrypt-to backup.pub holdfast.archive.age' : 'holdfast snapshot save holdfast.archive'}</Commands>
+      <Commands>{encrypts ? 'holdfast snapshot save --encrypt-to backup.pub holdfast.archive.age' : 'holdfast snapshot save holdfast.archive'}</Commands>
     </Section>
   )
 }
