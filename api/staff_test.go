@@ -158,9 +158,9 @@ func TestStaff_NamedInAuditTrail(t *testing.T) {
 	}{
 		{ada, "POST", "/cluster/nodes/n4/drain/", nil, 200, []string{"(ada@example.com) node.drain n4"}},
 		{ada, "GET", "/cluster/status/", nil, 200, nil},
-		{alice, "DELETE", "/api/sessions/by-id/" + n.Phone.ID + "/", nil, 204, []string{"(alice@example.com) session.end " + n.Phone.ID}},
-		{desk, "DELETE", "/api/sessions/by-id/" + n.Laptop.ID + "/", nil, 204, []string{"desk() session.end " + n.Laptop.ID}},
-		{n.Node, "DELETE", "/api/sessions/by-id/" + n.Other.ID + "/", []string{Bearer(n.Key)}, 204, []string{"desk() session.end " + n.Other.ID}},
+		{alice, "DELETE", "/api/sessions/by-id/" + n.Phone.ID + "/", nil, 204, []string{"(alice@example.com) session.end " + n.Phone.ID + ` {"user_id":"u1"}`}},
+		{desk, "DELETE", "/api/sessions/by-id/" + n.Laptop.ID + "/", nil, 204, []string{"desk() session.end " + n.Laptop.ID + ` {"user_id":"u1"}`}},
+		{n.Node, "DELETE", "/api/sessions/by-id/" + n.Other.ID + "/", []string{Bearer(n.Key)}, 204, []string{"desk() session.end " + n.Other.ID + ` {"user_id":"u2"}`}},
 		{alice, "POST", "/cluster/nodes/n4/drain/", nil, 403, []string{"(alice@example.com) node.drain n4  forbidden"}},
 		{alice, "POST", "/cluster/nodes/n4/drain/", nil, 403, nil}, // once a minute
 		{n.Node, "POST", "/cluster/sweep/", []string{Bearer(n.Key)}, 403, []string{"desk() cluster.sweep   forbidden"}},

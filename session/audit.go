@@ -1,6 +1,7 @@
 package session
 
 import (
+	"encoding/json"
 	"strconv"
 	"strings"
 	"time"
@@ -72,6 +73,15 @@ func (a *AuditEntry) Routine() bool {
 	return subject == "session" || subject == "user" || subject == "console" || a.Role != "" && a.Role != RoleOperator
 }
 
+// Owner returns the user whose session the action has changed, or "" if the details name none.
+func (a *AuditEntry) Owner() string {
+	var details struct {
+		UserID string `json:"user_id"`
+	}
+	_ = json.Unmarshal(a.Details, &details) // many entries have no details
+	return details.UserID
+}
+
 // Trimmed returns the entry with all texts cut to their limits and without control characters.
 // Details that are too long are left out.
 func (a AuditEntry) Trimmed() AuditEntry {
@@ -90,7 +100,7 @@ type ListAudit struct {
 	Action      string // an action, or its beginning up to a dot: "node." matches "node.remove"
 	Key         string
 	UserID      string
-	Target      string
+	Target      string // a user also matches the changes to their sessions
 	After       AuditID
 	Limit       int
 	Consistency Consistency
@@ -102,7 +112,8 @@ func (l *ListAudit) Matches(a *AuditEntry) bool {
 	if n := len(l.Action); n > 0 && l.Action[n-1] == '.' {
 		action = len(a.Action) > n && a.Action[:n] == l.Action
 	}
-	return action && (l.Key == "" || l.Key == a.Key) && (l.UserID == "" || l.UserID == a.UserID) && (l.Target == "" || l.Target == a.Target)
+	return action && (l.Key == "" || l.Key == a.Key) && (l.UserID == "" || l.UserID == a.UserID) &&
+		(l.Target == "" || l.Target == a.Target || l.Target == a.Owner())
 }
 
 // AuditPage is the result of ListAudit, the oldest entry first. If More is set, there may be

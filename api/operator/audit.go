@@ -157,10 +157,36 @@ func (s *Server) AuditEntry(c *request.Call) (*session.AuditEntry, error) {
 	if rule.ChangedKeys {
 		details["changed"] = changedKeys(members)
 	}
+	if rule.StaffOnly && (rule.Target == "" || rule.Target == ":id") { // the target is a session
+		s.addOwner(c.Ctx, entry.Target, details)
+	}
 	if len(details) > 0 {
 		entry.Details, err = auditedDetails(details)
 	}
 	return entry, err
+}
+
+// ownerTimeout is how long a call waits to learn whose session it changes.
+const ownerTimeout = 500 * time.Millisecond
+
+// addOwner adds a session's user and tenant to the details, because its ID says nothing once its events have expired. A failed
+// lookup must not block a logout, so it only leaves them out.
+func (s *Server) addOwner(ctx context.Context, sessionID string, details map[string]any) {
+	id, err := session.FindID(sessionID)
+	if err != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, ownerTimeout)
+	defer cancel()
+	view, err := s.Sessions.ByID(ctx, id, session.Consistency{})
+	if err != nil {
+		return
+	}
+	for name, value := range map[string]string{"user_id": view.Session.UserID, "tenant_id": view.Session.TenantID} {
+		if value != "" {
+			details[name] = value
+		}
+	}
 }
 
 // auditedKey returns the key of the request, or nil. If StaffOnly is set, it returns operator and support keys only, and does not look

@@ -58,7 +58,7 @@ func TestAudit_ManyChangedKeysAreCut(t *testing.T) {
 		members = append(members, fmt.Sprintf(`"key%03d":1`, i))
 	}
 	n.Do("PATCH", "/api/sessions/by-id/"+id+"/", "{"+strings.Join(members, ",")+"}", Bearer(n.Operator)).Want(200)
-	if got := n.Entries(); len(got) != 1 || !strings.Contains(got[0], `{"changed":["key000","key001",`) || !strings.HasSuffix(got[0], `"key112","… and 87 more"]}`) {
+	if got := n.Entries(); len(got) != 1 || !strings.Contains(got[0], `{"changed":["key000","key001",`) || !strings.HasSuffix(got[0], `"key112","… and 87 more"],"user_id":"alice"}`) {
 		t.Error(got)
 	}
 }
@@ -89,7 +89,7 @@ func TestAudit_UnknownPersonBlocksChange(t *testing.T) {
 func TestAudit_HasEveryChange(t *testing.T) {
 	n := NewNode(t, nil)
 	alice, id := n.Login(`{"user_id":"alice"}`)
-	_, phone := n.Login(`{"user_id":"alice"}`)
+	_, phone := n.Login(`{"user_id":"alice","tenant_id":"shop"}`)
 	for _, c := range []struct {
 		method, path, body string
 		status             int
@@ -103,11 +103,11 @@ func TestAudit_HasEveryChange(t *testing.T) {
 		{"POST", "/cluster/key/install/", `{"key":"` + strings.Repeat("ab", 32) + `"}`, 200, []string{"ops() cluster_key.rotate install"}},
 		{"POST", "/cluster/sweep/", "", 200, []string{"ops() cluster.sweep"}},
 		{"GET", "/cluster/status/", "", 200, nil},
-		{"PATCH", "/api/sessions/by-id/" + id + "/", `{"plan":"pro","a":"secret"}`, 200, []string{"ops() session.update " + id + ` {"changed":["a","plan"]}`}},
+		{"PATCH", "/api/sessions/by-id/" + id + "/", `{"plan":"pro","a":"secret"}`, 200, []string{"ops() session.update " + id + ` {"changed":["a","plan"],"user_id":"alice"}`}},
 		{"PATCH", "/api/sessions/?user_id=alice", `{"user_id":"mallory"}`, 200, []string{`ops() user.update alice {"changed":["user_id"]}`}},
-		{"DELETE", "/api/sessions/by-id/" + phone + "/", "", 204, []string{"ops() session.end " + phone}},
+		{"DELETE", "/api/sessions/by-id/" + phone + "/", "", 204, []string{"ops() session.end " + phone + ` {"tenant_id":"shop","user_id":"alice"}`}},
 		{"DELETE", "/api/sessions/by-id/" + phone + "/", "", 404, []string{"ops() session.end " + phone, "ops() session.end " + phone + "  not_found"}},
-		{"DELETE", "/api/sessions/by-id/" + alice + "/", "", 204, []string{"ops() session.end " + id}},
+		{"DELETE", "/api/sessions/by-id/" + alice + "/", "", 204, []string{"ops() session.end " + id + ` {"user_id":"alice"}`}},
 		{"POST", "/api/sessions/invalidate-all/", `{"user_id":"alice"}`, 200, []string{"ops() user.logout alice"}},
 		{"POST", "/api/sessions/create/", `{"user_id":"bob"}`, 201, []string{"ops() session.create bob"}},
 		{"POST", "/api/sessions/create/", `{"user_id":`, 400, []string{"ops() session.create", "ops() session.create   invalid_request"}},
@@ -124,7 +124,29 @@ func TestAudit_NamesThePerson(t *testing.T) {
 	admin, id := n.Login(`{"user_id":"admin"}`)
 	n.Do("POST", "/cluster/nodes/n4/drain/", "", Bearer(n.Operator), Beside(admin)).Want(200)
 	n.Do("DELETE", "/api/sessions/current/", "", Bearer(n.Operator), Beside(admin)).Want(204)
-	Same(t, []string{"ops(admin) node.drain n4", "ops(admin) session.end " + id}, n.Entries())
+	Same(t, []string{"ops(admin) node.drain n4", "ops(admin) session.end " + id + ` {"user_id":"admin"}`}, n.Entries())
+}
+
+func TestAudit_TargetFindsChangesToUsersSessions(t *testing.T) {
+	n := NewNode(t, nil)
+	alice, id := n.Login(`{"user_id":"alice"}`)
+	n.Login(`{"user_id":"bob"}`)
+	n.Do("POST", "/api/sessions/refresh/", "", Bearer(n.Operator), Beside(alice)).Want(200)
+	n.Do("POST", "/api/sessions/step-up/", `{}`, Bearer(n.Operator), Beside(alice)).Want(400) // two entries
+	n.Do("DELETE", "/api/sessions/by-id/"+id+"/", "", Bearer(n.Operator)).Want(204)
+	for target, want := range map[string]int{"alice": 4, id: 4, "ali": 0, "bob": 0} {
+		if all := n.Do("GET", "/api/audit/?target="+target, "", Bearer(n.Operator)).Want(200).Get("entries").([]any); len(all) != want {
+			t.Errorf("%s finds %d entries, want %d", target, len(all), want)
+		}
+	}
+}
+
+func TestAudit_HangingLookupDoesNotBlockLogout(t *testing.T) {
+	n := NewNode(t, nil)
+	_, id := n.Login(`{"user_id":"alice"}`)
+	n.Sessions.HangByID = true
+	n.Do("DELETE", "/api/sessions/by-id/"+id+"/", "", Bearer(n.Operator)).Want(204)
+	Same(t, []string{"ops() session.end " + id}, n.Entries())
 }
 
 func TestAudit_ServiceKeysOnlyIfRejected(t *testing.T) {

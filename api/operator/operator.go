@@ -80,6 +80,7 @@ type Sessions interface {
 	// Sweep removes the sessions and items that have expired.
 	Sweep(ctx context.Context) (session.Outcome, error)
 	Get(ctx context.Context, token session.Token, client session.Client, touch bool, at session.Consistency) (session.View, error)
+	ByID(ctx context.Context, id session.ID, at session.Consistency) (session.View, error)
 }
 
 // Admin makes and records the changes that need an operator.

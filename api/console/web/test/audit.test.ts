@@ -1,7 +1,7 @@
 import { strFromU8, unzipSync } from 'fflate'
 import { expect, test, vi } from 'vitest'
 import { fileName, toCSV, toWorkbook } from '../src/tables'
-import { joinFailures, matches, type AuditEntry } from '../src/pages/audit-entries'
+import { describeDetails, joinFailures, matches, userOf, type AuditEntry } from '../src/pages/audit-entries'
 
 const entry = (id: string, more: Partial<AuditEntry> = {}): AuditEntry => ({
   id, time: '2026-09-03T12:00:00Z', action: 'node.drain', target: 'n2', actor: { key: 'ops', role: 'operator', user_id: null }, details: { force: true }, failure: null, ip: '192.0.2.1', request_id: id, ...more,
@@ -14,6 +14,19 @@ test('a change that failed is one entry, and a refused attempt stays', () => {
 
 test.each([['ops n2', true], ['DRAINED', true], ['force', true], ['node.drain', true], ['ops n3', false], ['\u00d3ps\u00a0n\u200b2', true]])('the filter %j', (filter, found) => {
   expect(matches(entry('1'), filter)).toBe(found)
+})
+
+test.each([
+  ['session.end', { tenant_id: 'a&b', user_id: '4' }, 'tenant: a&b, user: 4', '/sessions?user=4&tenant=a%26b'],
+  ['session.refresh', { user_id: '4' }, 'user: 4', '/sessions?user=4&tenant='],
+  ['session.end', null, '', undefined],
+  ['user.logout', { tenant_id: 'shop' }, 'tenant: shop', '/sessions?user=7&tenant=shop'],
+  ['user.logout', { tenant_has_key: false }, 'only outside the tenants that have a key', '/sessions?user=7&tenant='],
+  ['user.logout', null, '', '/sessions?user=7'],
+  ['webhook.create', { tenant_id: 'shop', enabled: false }, 'tenant: shop', undefined],
+])('%s with %j names its person', (action, details, words, address) => {
+  const made = entry('1', { action, target: '7', details })
+  expect([describeDetails(made), userOf(made)?.address]).toEqual([words, address])
 })
 
 test('ids stay texts in a workbook', async () => {

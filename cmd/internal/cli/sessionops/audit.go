@@ -32,7 +32,7 @@ func (a *AuditTrail) Flags(f *settings.Flags) {
 	f.StringVar(&a.action, "action", "", "only this action, such as node.remove, or a group of actions, such as node.")
 	f.StringVar(&a.key, "by-key", "", "only changes made with the key of this name")
 	f.LimitVar(&a.user, "by-user", "only changes by this user, whose session was sent with the key")
-	f.LimitVar(&a.target, "target", "only changes to this node, session, or user")
+	f.LimitVar(&a.target, "target", "only changes to this node, session, or user, including the user's sessions")
 	f.MarkLimits("action", "by-key")
 }
 
@@ -122,9 +122,12 @@ func (a *AuditTrail) meant(ctx context.Context) error {
 			if err := json.Unmarshal(raw, &e); err != nil {
 				return err
 			}
-			for i, name := range []string{e.Actor.Key, e.Actor.UserID, e.Target} {
-				if !slices.Contains(names[i], name) && len(spelling.Alike(wanted[i], []string{name})) > 0 {
-					names[i] = append(names[i], name)
+			owner := (&session.AuditEntry{Details: e.Details}).Owner()
+			for i, ofFlag := range [][]string{{e.Actor.Key}, {e.Actor.UserID}, {e.Target, owner}} {
+				for _, name := range ofFlag {
+					if !slices.Contains(names[i], name) && len(spelling.Alike(wanted[i], []string{name})) > 0 {
+						names[i] = append(names[i], name)
+					}
 				}
 			}
 		}

@@ -6,7 +6,7 @@ export interface AuditEntry {
   time: string
   action: string
   target: string | null
-  actor: { key: string | null; role: string | null; user_id: string | null }
+  actor: { key: string | null; role: string | null; tenant_id?: string | null; user_id: string | null }
   details: Record<string, unknown> | null
   failure: string | null
   ip: string | null
@@ -93,10 +93,37 @@ export const describeAction = (action: string): string => actions[action] ?? act
 /** The person or the key that has made a change. Nodes record rejected logins and changes of the keys file, whose author they do not know. */
 export const actorOf = ({ action, actor: { user_id: person, key } }: AuditEntry): string => person ?? key ?? (action.startsWith('key.') ? 'in the keys file' : 'a node')
 
-/** "reason: Ticket 4711, changed: cart". Flags that are not set and empty values say nothing. */
+const detailNames: Record<string, string> = { keep_id: 'except for the session', user_id: 'user', tenant_id: 'tenant' }
+
+/** Flags that are not set and empty values say nothing, except for the flag that selects a person. */
+function describeDetail([name, value]: [string, unknown]): string {
+  if (name === 'tenant_has_key' && value === false) return 'only outside the tenants that have a key'
+  if (value === false || value === null || String(value) === '') return ''
+  const text = Array.isArray(value) ? value.join(' ') : typeof value === 'object' ? JSON.stringify(value) : String(value)
+  return `${detailNames[name] ?? name}: ${text}`
+}
+
+/** "reason: Ticket 4711, changed: cart" */
 export const describeDetails = ({ details }: AuditEntry): string =>
-  Object.entries(details ?? {}).filter(([, value]) => value !== false && value !== null && String(value) !== '')
-    .map(([name, value]) => `${name === 'keep_id' ? 'except for the session' : name}: ${Array.isArray(value) ? value.join(' ') : typeof value === 'object' ? JSON.stringify(value) : String(value)}`).join(', ')
+  Object.entries(details ?? {}).map(describeDetail).filter(Boolean).join(', ')
+
+const textOf = (value: unknown): string | undefined => (typeof value === 'string' && value ? value : undefined)
+
+const targetsUser = (action: string): boolean => /^(user\..*|session\.(create|impersonate))$/.test(action)
+
+/** The session that an entry is about. */
+export const sessionOf = ({ action, target }: AuditEntry): string | undefined =>
+  action.startsWith('session.') && !targetsUser(action) ? textOf(target) : undefined
+
+/** The user that an entry is about, and the address of their page. An empty tenant means: outside the tenants that have a key. */
+export function userOf({ action, target, actor, details }: AuditEntry): { id: string; address: string } | undefined {
+  const owner = textOf(details?.user_id)
+  const id = targetsUser(action) ? textOf(target) : owner
+  if (!id) return undefined
+  const outside = owner || details?.tenant_has_key === false ? '' : undefined
+  const tenant = textOf(details?.tenant_id) ?? textOf(actor.tenant_id) ?? outside
+  return { id, address: `/sessions?${new URLSearchParams({ user: id, ...(tenant !== undefined && { tenant }) })}` }
+}
 
 /** Reports whether some text of an entry contains all words of the filter. */
 export function matches(entry: AuditEntry, filter: string): boolean {

@@ -10,7 +10,7 @@ import { Empty, Freshness, Loaded } from '../ui/notes'
 import { Page } from '../ui/page'
 import { Table } from '../ui/table'
 import { Ago } from '../ui/time'
-import { actorOf, describeAction, describeDetails, matches, readTrail, type AuditEntry, type Trail } from './audit-entries'
+import { actorOf, describeAction, describeDetails, matches, readTrail, sessionOf, userOf, type AuditEntry, type Trail } from './audit-entries'
 import { legible } from './sessions-login'
 import { searchAddress } from './sessions-search'
 
@@ -65,11 +65,18 @@ function Entries({ of: { entries, more }, filter, refresh }: { of: Trail; filter
   )
 }
 
-/** What was changed. The page of a session says whose it was. */
-function Target({ of: { action, target } }: { of: AuditEntry }) {
-  if (target === null) return <span class="dim">–</span>
-  if (action === 'session.end') return <a href={searchAddress({ kind: 'session', id: target })}>{target}</a>
-  return <>{legible(target)}</>
+/** What was changed. */
+function Target({ of: entry }: { of: AuditEntry }) {
+  if (entry.target === null) return <span class="dim">–</span>
+  const [user, session] = [userOf(entry), sessionOf(entry)]
+  const sessionLink = session && <a href={searchAddress({ kind: 'session', id: encodeURIComponent(session) })}>{legible(session)}</a>
+  if (!user) return sessionLink || <>{legible(entry.target)}</>
+  return (
+    <div>
+      <a href={user.address}>{legible(user.id)}</a>
+      {sessionLink && <small class="audit-details">{sessionLink}</small>}
+    </div>
+  )
 }
 
 function What({ entry }: { entry: AuditEntry }) {
