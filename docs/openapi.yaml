@@ -1888,7 +1888,7 @@ paths:
         - {name: action, in: query, schema: {type: string}, description: "An action, such as `node.remove`, or a group of actions, such as `node.`."}
         - {name: key, in: query, schema: {type: string}, description: The name of a key.}
         - {name: user_id, in: query, schema: {type: string}, description: "The person who has used the console, or whose session was sent with the key."}
-        - {name: target, in: query, schema: {type: string}, description: "The node, session, or user that was changed."}
+        - {name: target, in: query, schema: {type: string}, description: "The node, session, or user that was changed. A user also matches the changes to their sessions."}
         - {name: after, in: query, schema: {type: string}, description: "Only entries after the one with this ID. IDs are microseconds since 1970, so a time works too."}
         - {$ref: "#/components/parameters/EventLimit"}
         - {$ref: "#/components/parameters/Consistency"}
@@ -2811,7 +2811,7 @@ paths:
                 required: [archives, nodes]
                 additionalProperties: false
                 properties:
-                  newest: {type: string, format: date-time, description: When the newest backup of this cluster was written; missing if there is none.}
+                  newest: {type: string, format: date-time, description: When the newest backup of this cluster without known damage was written; missing if there is none.}
                   unused: {type: boolean, description: "The cluster has never stored a session or item, so its own backups have none."}
                   archives:
                     type: array
@@ -2827,6 +2827,7 @@ paths:
                         index: {type: string, pattern: '^[0-9a-f]{16}\.[0-9]+$', description: "The state that it contains, as in `Holdfast-Index`."}
                         former: {type: boolean, description: "It has another cluster ID: it is from before a restore, or from another cluster that uses the same directory."}
                         encrypted: {type: boolean, description: The backup is encrypted with age.}
+                        damaged: {type: boolean, description: "Its last verification failed, so it can't be downloaded."}
                   nodes:
                     type: array
                     items:
@@ -2881,7 +2882,8 @@ paths:
       summary: Verify a stored backup.
       description: |
         Needs an operator key. The member reads and verifies the whole backup, and reports what it contains. That takes at most 10 minutes,
-        and stops if the client disconnects. A member reads two backups at a time; further calls get 503 `overloaded`.
+        and stops if the client disconnects. A member reads two backups at a time; further calls get 503 `overloaded`. The member
+        remembers damage until a later verification passes. If it can't read the file, the response is 404, and nothing is remembered.
       x-codeSamples:
         - lang: Shell
           source: |
@@ -2928,6 +2930,7 @@ paths:
       summary: Download a stored backup.
       description: |
         Needs an operator key. Any node streams the file from the member that has it. An encrypted backup stays encrypted.
+        A backup that is listed as `damaged` gets 404.
       x-codeSamples:
         - lang: Shell
           source: |
@@ -3635,7 +3638,7 @@ components:
             tenant_id: {type: [string, "null"], description: The tenant that the key is limited to.}
             user_id: {type: [string, "null"], description: "The person who has used the console, or whose session was sent in `Holdfast-Session`."}
             session_id: {type: [string, "null"], description: "The session's ID."}
-        details: {type: [object, "null"], description: "More about the change, such as the names of changed keys of `data`. It never has the values of `data`."}
+        details: {type: [object, "null"], description: "More about the change, such as a session's `user_id` and `tenant_id`, or the names of changed keys of `data`. It never has the values of `data`."}
         failure: {type: [string, "null"], description: "The code of the error, if the change was rejected or failed."}
         ip: {type: [string, "null"], description: The address from which the request came.}
         node: {type: string, description: The node that handled the request.}
@@ -3933,6 +3936,7 @@ components:
                 properties:
                   at: {type: string, format: date-time, description: Time of the newest one. Absent if there is none.}
                   bytes: {type: integer, minimum: 0, description: Size of the newest one.}
+                  damaged: {type: boolean, description: The newest one has failed its verification.}
                   failures: {type: integer, minimum: 0, description: Backups that failed since the member started.}
                   failing: {type: boolean, description: The last attempt failed.}
                   running: {type: boolean, description: A backup is being written.}
