@@ -25,6 +25,7 @@ from .conf import setting
 from .models import UserSession
 from .requirements import IMPERSONATED, Refusal, respond
 from .services import SessionService
+from .sessions import SessionStore
 
 try:
     from asgiref.sync import iscoroutinefunction
@@ -121,6 +122,8 @@ class SessionMiddleware(middleware.SessionMiddleware):
         reports.other_secrets.set((in_header, *(request.COOKIES.get(name, "") for name in names)))
         state_of(request).arrived = time.monotonic()
         request.session.may_fail_to_save = True
+        if isinstance(request.session, SessionStore):
+            request.session._request = request
         _owner.watch(request)
 
     def process_view(self, request: HttpRequest, view: Callable[..., Any], *_: Any) -> None:

@@ -1,9 +1,11 @@
 """Tests of the setting ``LINK_SESSIONS``."""
 
 import json
+import pickle
 import unittest
 from io import StringIO
 from types import SimpleNamespace
+from typing import Any, List, Tuple
 from unittest import mock
 
 from asgiref.sync import async_to_sync
@@ -13,11 +15,13 @@ from django.contrib.sessions.backends.base import UpdateError
 from django.contrib.sessions.exceptions import SessionInterrupted
 from django.core.checks import run_checks
 from django.core.management import CommandError, call_command
-from django.test import Client, TestCase, override_settings
+from django.http import HttpRequest, HttpResponse
+from django.test import Client, RequestFactory, TestCase, override_settings
 
 from django_holdfast import sessions
 from django_holdfast.client import Items
 from django_holdfast.conf import get_holdfast
+from django_holdfast.middleware import SessionMiddleware
 from django_holdfast.services import SessionService
 
 from .runner import ClusterRunner, new_user
@@ -269,6 +273,68 @@ class LinkTests(TestCase):
         session.cycle_key()
         self.assertRaises(SessionInterrupted, session.save)
         self.assertEqual([event.type for event in SessionService.get_session_events(self.user)], ["created", "revoked"])
+
+    def devices(self) -> List[Tuple[str, str]]:
+        return [(each.device["ip"], each.device["user_agent"]) for each in SessionService.get_active_sessions(self.user)]
+
+    def visit(self, browser: Client, view: Any, agent: str = "laptop") -> None:
+        """Runs a view for a request with the browser's cookie, which comes from 192.0.2.7."""
+
+        def respond(request: HttpRequest) -> HttpResponse:
+            request.META["REMOTE_ADDR"] = "192.0.2.7"  # as a later middleware for proxies does
+            view(request)
+            return HttpResponse()
+
+        request = RequestFactory().get("/", HTTP_USER_AGENT=agent)
+        request.COOKIES["sessionid"] = browser.cookies["sessionid"].value
+        browser.cookies.update(SessionMiddleware(respond)(request).cookies)
+
+    def test_each_save_by_the_browser_updates_the_device(self) -> None:
+        browser = self.log_in()
+        self.visit(browser, lambda request: request.session.get("n"))
+        self.assertEqual(self.devices(), [("127.0.0.1", "phone")])
+        for name, change, more in (
+            ("a change", lambda request: request.session.update({"n": 1}), {}),
+            ("with a profile", lambda request: request.session.update({"n": 2}), {"PROFILE": profile}),
+            ("a new key", lambda request: request.session.cycle_key(), {}),
+        ):
+            with self.subTest(name), linking(**more):
+                self.visit(browser, change, agent=name)
+                self.assertEqual(self.devices(), [("192.0.2.7", name)])
+
+    def test_a_save_by_somebody_else_keeps_the_device(self) -> None:
+        browser, staff, copies = self.log_in(), Client(), []
+        staff.force_login(new_user("staff"))
+        key = browser.session.session_key
+
+        def save_late() -> None:
+            late = browser.session
+            late["late"] = True
+            browser.session.save()
+            late.save()
+
+        for name, save in {
+            "a command": lambda: browser.session.save(),
+            "after a conflict": save_late,
+            "a job with a pickled session": lambda: pickle.loads(copies[-1]).save(),
+            "another user's request": lambda: self.visit(staff, lambda _: browser.session.save(), agent="staff"),
+            "holdfast_adopt": lambda: call_command("holdfast_adopt", stdout=StringIO()),
+        }.items():
+            with self.subTest(name), mock.patch.object(Items, "keys", return_value=[sessions.hashed(key)]):
+                self.visit(browser, lambda request: copies.append(pickle.dumps(request.session)), agent="earlier")
+                self.visit(browser, lambda request: request.session.update({"n": name}))
+                with linking(PROFILE=lambda _, name=name: {"name": name}):
+                    save()
+                self.assertEqual(self.devices(), [("192.0.2.7", "laptop")])
+
+    def test_a_login_that_is_linked_later_starts_with_the_device_of_its_login(self) -> None:
+        for link in (lambda browser: browser.session.save(), lambda _: call_command("holdfast_adopt", stdout=StringIO())):
+            with linking(False):
+                browser = self.log_in()
+            with mock.patch.object(Items, "keys", return_value=[sessions.hashed(browser.session.session_key)]):
+                link(browser)
+        linked = [each.device["user_agent"] for each in SessionService.get_active_sessions(self.user) if each.store]
+        self.assertEqual(linked, ["phone", "phone"])
 
     def test_a_process_without_the_setting_keeps_the_current_login(self):
         here, there = self.log_in(), self.log_in()

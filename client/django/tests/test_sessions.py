@@ -414,10 +414,10 @@ class SiteTests(TestCase):
         self.client.cookies["sessionid"] = begin(cart="book").session_key
         write = SessionStore._write
 
-        def reject_logins(session: SessionStore, data: dict, etag: object = None) -> bool:
+        def reject_logins(session: SessionStore, data: dict, *more: object) -> bool:
             if "_auth_user_id" in data:
                 raise HoldfastError("session_limit", status=409)
-            return write(session, data, etag)
+            return write(session, data, *more)
 
         with mock.patch.object(SessionStore, "_write", reject_logins), self.assertLogs("django_holdfast"):
             response = self.client.post("/login/", {"username": "ada", "password": "countess"})

@@ -33,8 +33,11 @@ class Command(BaseCommand):
 def adopt(key: str) -> bool:
     """Links one item if it contains a login. A request that saves the item at the same time links it itself."""
     item = sessions.find(key)
-    login = item and sessions.login_headers(sessions.SessionStore().decode(item.value.decode(errors="replace")))
-    return bool(item and login and sessions.get_items().link(key, login, if_match=item.etag))
+    if item is None:
+        return False
+    data = sessions.SessionStore().decode(item.value.decode(errors="replace"))
+    login = sessions.login_headers(data, is_linked=bool(item.session_id))
+    return bool(login and sessions.get_items().link(key, login, if_match=item.etag))
 
 
 def update_profile(key: str) -> bool:
@@ -46,7 +49,7 @@ def update_profile(key: str) -> bool:
     if item is None or not item.session_id or item.ttl < 1:
         return False
     data = sessions.SessionStore().decode(item.value.decode(errors="replace"))
-    login = sessions.login_headers(data)
+    login = sessions.login_headers(data, is_linked=True)
     if not login:
         return False
     try:
