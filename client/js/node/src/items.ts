@@ -1,6 +1,6 @@
 import type { Answer } from "./answer.js";
 import { HoldfastError } from "./errors.js";
-import type { CallOptions } from "./options.js";
+import type { CallOptions, WriteOptions } from "./options.js";
 import { address, agent, orNull, required, requireIfPresent, type Scope, withQuery } from "./scope.js";
 import type { ItemLogin, Items, Value } from "./surface.js";
 import { wellFormed } from "./well-formed.js";
@@ -8,6 +8,12 @@ import { subjectOf } from "./written.js";
 
 /** The options of `get` in the stores of this package. With `textOnly`, the `value` of a text item may be empty, which saves a copy. */
 export type StoreReading = CallOptions & { textOnly?: boolean };
+
+/** The browser that uses a linked session. */
+export type Client = Pick<ItemLogin, "ip" | "userAgent">;
+
+/** The options of `touch` in the stores of this package. */
+export type StoreTouching = WriteOptions & { client?: Client | undefined };
 
 /** Returns the items of one namespace. */
 export function itemsOf(scope: Scope, namespace: string): Items {
@@ -41,8 +47,9 @@ export function itemsOf(scope: Scope, namespace: string): Items {
     async delete(key, { ifMatch, ...options } = {}) {
       await scope.write("DELETE", at(key), options, undefined, { "If-Match": ifMatch });
     },
-    async touch(key, ttl, options = {}) {
-      const call = scope.write("POST", `${at(key)}touch/`, options, undefined, { "Holdfast-TTL": String(ttl) });
+    async touch(key, ttl, { client, ...options }: StoreTouching = {}) {
+      const headers = { "Holdfast-TTL": String(ttl), ...(client && clientHeaders(client)) };
+      const call = scope.write("POST", `${at(key)}touch/`, options, undefined, headers);
       return (await orNull(call, "not_found")) !== null;
     },
     async take(key, options = {}) {
@@ -68,7 +75,7 @@ export function itemsOf(scope: Scope, namespace: string): Items {
   };
 }
 
-function loginHeaders({ user, iss, sub, sid, ip, userAgent, profile, replaces }: ItemLogin): Record<string, string | undefined> {
+function loginHeaders({ user, iss, sub, sid, profile, replaces, ...client }: ItemLogin): Record<string, string | undefined> {
   let login = `user=${encodeURIComponent(wellFormed(user))}`;
   if (iss) {
     login += `&${new URLSearchParams({ iss, sub: sub ?? "", sid: sid ?? "" })}`;
@@ -79,7 +86,11 @@ function loginHeaders({ user, iss, sub, sid, ip, userAgent, profile, replaces }:
   if (replaces) {
     login += `&${new URLSearchParams({ replaces: replaces.key, session: replaces.sessionId })}`;
   }
-  return { "Holdfast-Login": login, "Holdfast-Client-IP": address(ip), "Holdfast-Client-User-Agent": agent(userAgent) };
+  return { "Holdfast-Login": login, ...clientHeaders(client) };
+}
+
+function clientHeaders({ ip, userAgent }: Client): Record<string, string | undefined> {
+  return { "Holdfast-Client-IP": address(ip), "Holdfast-Client-User-Agent": agent(userAgent) };
 }
 
 /** Drops a value that no node accepts, because a header that's too long would fail the login. */

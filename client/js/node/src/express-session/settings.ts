@@ -5,7 +5,7 @@ import { profileOf } from "../stores/profile.js";
 import type { SaveOptions, Whose } from "../stores/sessions.js";
 import type { Profile } from "../surface.js";
 import { isFastify } from "./fastify.js";
-import { requestOf } from "./pages.js";
+import { type Request, requestOf } from "./pages.js";
 import type { Serializer, Stored, StoredSessions } from "./stored.js";
 
 export interface HoldfastStoreOptions extends StoreOptions {
@@ -109,7 +109,9 @@ export class Settings {
     }
     const { iss, sub, sid } = this.#options.claims?.(session) ?? {};
     const profile = profileOf(this.#options.profile, session);
-    const { ip, socket, headers } = requestOf(ofRequest);
+    const request = requestOf(ofRequest);
+    // A session without a request may have a field `ip` of its own.
+    const { ip, socket, headers }: Partial<Request> = request === Object(ofRequest) ? {} : request;
     return { owner, login, link: { user: owner, iss, sub, sid, profile, ip: ip ?? socket?.remoteAddress, userAgent: headers?.["user-agent"] } };
   }
 }

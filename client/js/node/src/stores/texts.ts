@@ -1,7 +1,7 @@
 import { nodeCrypto } from "../builtins.js";
 import { HoldfastError } from "../errors.js";
 import { Holdfast, serviceKeyOf, warnWith } from "../holdfast.js";
-import type { StoreReading } from "../items.js";
+import type { Client, StoreReading, StoreTouching } from "../items.js";
 import type { Items, SetOptions, Value } from "../surface.js";
 import type { Request } from "../transport.js";
 import type { StoreOptions } from "./options.js";
@@ -111,8 +111,9 @@ export class Texts {
   }
 
   /** Sets the time to live of a text, in seconds. Returns false if the text does not exist. */
-  touch(name: Name, ttl: number): Promise<boolean> {
-    return this.#items.touch(name, seconds(ttl));
+  touch(name: Name, ttl: number, client?: Client): Promise<boolean> {
+    const options: StoreTouching = { client };
+    return this.#items.touch(name, seconds(ttl), options);
   }
 
   async take(name: Name): Promise<string | null> {

@@ -27,6 +27,31 @@ export function linkContract(open: Open): void {
       expect(await old.see(browser)).toEqual({});
     });
 
+    test("in express-session sends the device with each write of the session's own request, and with no other", async () => {
+      const store = new HoldfastStore({ holdfast: open(0), user: ({ user }) => user, linkSessions: true });
+      const [user, day] = [crypto.randomUUID(), 86_400_000];
+      const cookie = (days: number) => ({ originalMaxAge: days * day, expires: new Date(Date.now() + days * day) });
+      const from = (session: object, ip: string) =>
+        Object.defineProperty(session, "req", { value: { ip, headers: { "user-agent": ip } } }) as SessionData;
+      const expectDevice = async (ip: string) => expect(await sessionsOf(user)).toMatchObject([{ device: { ip, user_agent: ip } }]);
+      const read = async () => (await store.get(user))!;
+      await store.set(user, from({ user, ip: "192.0.2.1", cookie: cookie(1) }, "192.0.2.1"));
+      await store.set(user, from(Object.assign(await read(), { plan: "pro" }), "192.0.2.2"));
+      await expectDevice("192.0.2.2");
+      await store.set(user, Object.assign(await read(), { plan: "by a job" }));
+      await expectDevice("192.0.2.2");
+
+      // Only the clock moves, so the store extends the session instead of rewriting it.
+      const unchanged = from(await read(), "192.0.2.3");
+      vi.useFakeTimers({ toFake: ["Date"], now: Date.now() + day / 2 });
+      onTestFinished(() => void vi.useRealTimers());
+      unchanged.cookie.expires = cookie(1).expires;
+      await store.touch(user, unchanged);
+      await expectDevice("192.0.2.3");
+      await store.touch(user, from({ cookie: cookie(2) }, "192.0.2.4"));
+      await expectDevice("192.0.2.4");
+    });
+
     test("follows the user of a merged session, and not that of the slower request", async () => {
       const store = new HoldfastStore({ holdfast: open(0), user: ({ user }) => user, linkSessions: true });
       const user = crypto.randomUUID();
