@@ -50,7 +50,7 @@ type Store struct {
 	// one step. Save gives a session a new id when it gets another user. Default: sessions have no owner.
 	Owner func(*sessions.Session) string
 	// LinkSessions makes each session with an Owner a Holdfast session, which operators can see and end. The device's
-	// address is the request's RemoteAddr.
+	// address is the RemoteAddr of its browser's last request that saved the session.
 	LinkSessions bool
 	// Profile returns the email address and the name of a linked session's user, by which operators find that user. Return only an
 	// address that you have verified, because anyone can enter another person's. Each Save calls it, and logs a panic
@@ -156,9 +156,6 @@ func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.S
 	} else if s.LinkSessions {
 		return errors.New("gorillastore: LinkSessions needs Owner")
 	}
-	if s.LinkSessions {
-		options = append(options, device(r))
-	}
 	if s.Profile != nil {
 		owner.Profile = func() (string, string) { return s.Profile(session) }
 	}
@@ -169,6 +166,9 @@ func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.S
 	current, isLogin := s.currentID(session), s.isNewOwner(session, owner.User)
 	if isLogin {
 		current = ""
+	}
+	if s.LinkSessions && s.isOwn(r, session.Name(), current) {
+		options = append(options, device(r))
 	}
 	id := cmp.Or(current, newID())
 	err := s.items.Save(r.Context(), key(id), owner, value.Bytes(), ttl, current != "", options...)
@@ -218,6 +218,12 @@ func (s *Store) currentID(session *sessions.Session) string {
 		return d.next.Reveal()
 	}
 	return session.ID
+}
+
+// isOwn reports whether an id is in the request's cookies or is new. Staff may also save the session of another user's browser.
+func (s *Store) isOwn(r *http.Request, name, id string) bool {
+	sent, _ := read(r, name)
+	return id == "" || slices.Contains(sent, id) || s.items.IsNew(key(id))
 }
 
 // device describes the browser of a request.

@@ -254,6 +254,33 @@ func TestOwner_DeleteOwnedEndsAllSessions(t *testing.T) {
 	a.want(other, 1)
 }
 
+func TestSave_SendsDeviceOfOwnBrowserOnly(t *testing.T) {
+	cluster := twin.New(twin.Config{})
+	a, hf := newApp(t, cluster), cluster.Client()
+	t.Cleanup(hf.Close)
+	a.LinkSessions, a.Owner = true, func(*sessions.Session) string { return "ada" }
+	saveAs := func(v visit, agent, want string) string {
+		t.Helper()
+		v.request.Header.Set("User-Agent", agent)
+		cookie := v.save()
+		listed := must.Get(hf.User("ada").List(t.Context()))(t).Sessions
+		if len(listed) != 1 || listed[0].Device.UserAgent != want {
+			t.Errorf("after a save by %s, the sessions are %+v; want one with %s", agent, listed, want)
+		}
+		return cookie
+	}
+	cookie := saveAs(a.load(""), "phone", "phone")
+	saveAs(a.load(cookie), "laptop", "laptop")
+
+	staff := a.load("")
+	staff.Session = a.load(cookie).Session
+	saveAs(staff, "staff", "laptop")
+
+	renewed := a.load(cookie)
+	must.Do(t, a.RevokeOthers(renewed.request, renewed.Session, "ada"))
+	saveAs(renewed, "tablet", "tablet")
+}
+
 func TestSave_NewOwnerGetsNewID(t *testing.T) {
 	for _, linked := range []bool{false, true} {
 		a := newApp(t, twin.New(twin.Config{}))

@@ -65,6 +65,9 @@ func (i *Items) remember(key string, l login) {
 // HasLogin reports whether a key had a linked login when it was last read or saved, even if that login has ended since.
 func (i *Items) HasLogin(key string) bool { return i.logins.Get(key).linked }
 
+// IsNew reports whether a request has made the key of a login, and no request has read it.
+func (i *Items) IsNew(key string) bool { return i.logins.Get(key).isNew() }
+
 // endedBy reports whether the request of ctx has itself ended the sessions of a login's user. Between a move and the next save, a
 // logout also counts if only its connection is known.
 func (i *Items) endedBy(ctx context.Context, l login) bool {
