@@ -6,12 +6,13 @@ from unittest import mock
 from uuid import uuid4
 
 import django
+from django.contrib.admin.models import LogEntry
 from django.contrib.auth.models import AnonymousUser, User
 from django.core.management import call_command
 from django.db.models import Q, UniqueConstraint
 from django.db.models.functions import Lower
 from django.test import Client, RequestFactory, TestCase, override_settings
-from django_holdfast import admin, passwords
+from django_holdfast import passwords
 from django_holdfast.apps import check_settings
 from django_holdfast.services import SessionService
 from django_holdfast.sessions import get_items
@@ -68,8 +69,10 @@ class IdTests(TestCase):
         browsers, session = [Client(), Client(), Client()], frontend_login("both@ids.test")
         for browser, user in zip(browsers, (self.ada, self.bob, new_user("eve", is_staff=True))):
             browser.force_login(user)
-        with configured(USER_ID_FIELD="email"), self.assertLogs("django_holdfast"):
-            SessionService.invalidate_all_sessions(admin.find("both@ids.test"))
+        self.client.force_login(new_user("root", is_staff=True, is_superuser=True))
+        with configured(USER_ID_FIELD="email"):
+            self.client.post("/admin/django_holdfast/usersession/?user=both@ids.test", {"everywhere": "1"})
+        self.assertEqual({each.get_edited_object() for each in LogEntry.objects.all()}, {self.ada, self.bob})
         self.assertEqual([each.get("/admin/").status_code for each in browsers], [302, 302, 200])
         self.assertFalse(is_live(session))
 
