@@ -50,7 +50,7 @@ inChromium('a webhook', () => {
     await staff.press('Send all again')
     await staff.told(/^Waiting events are being retried now\.$/)
     status = 204
-    await staff.press('Send all again')
+    holdfast('webhooks', 'redeliver', id)
     await expect.poll(() => received.filter((body) => body.includes('erin')).length).toBe(1)
     await staff.page.getByText('Works', { exact: true }).waitFor()
     await staff.leave()
