@@ -27,6 +27,11 @@ func TestEmptyValue_IsRejectedOrNamed(t *testing.T) {
 		{"", "sessions list --tenant-id acme --address=", exitUsage, "--address: must not be empty"},
 		{"", "sessions list --tenant-id acme --device=", exitUsage, "--device: must not be empty"},
 		{"", "sessions list ada --device= --label=", exitDone, "--label is empty, so it has no effect"},
+		{"", "sessions list ada --tenant=", exitUsage, "--tenant: must not be empty"},
+		{"", "sessions history ada --tenant-id=", exitUsage, "--tenant-id: must not be empty"},
+		{"HOLDFAST_TENANT_ID=", "sessions history ada", exitDone, "HOLDFAST_TENANT_ID is empty, so it has no effect"},
+		{"", "sessions revoke-user ada --tenant-id=\uFEFF\r", exitUsage, "--tenant-id: must not be empty"},
+		{"HOLDFAST_TENANT_ID=", "sessions revoke-user ada", exitUsage, "HOLDFAST_TENANT_ID: must not be empty"},
 		{"", "sessions list ada --email=", exitUsage, "--email: must not be empty"},
 		{"HOLDFAST_TENANT_ID=", "sessions list --user-id ada", exitDone, "HOLDFAST_TENANT_ID is empty, so it has no effect"},
 		{"HOLDFAST_TENANT_ID=", "sessions list --email ada@example.com", exitDone, "HOLDFAST_TENANT_ID is empty, so it has no effect"},
@@ -65,7 +70,7 @@ func TestEmptyResult_IsNamedInTheLastLine(t *testing.T) {
 	for command, want := range map[string]string{
 		"snapshot list":        "no running node has a backup in its --snapshot-dir\n",
 		"webhooks list":        "there are no webhooks\n",
-		"webhooks failed wh_1": "this webhook has no failed events\n",
+		"webhooks failed wh_1": "no events were given up; holdfast webhooks get shows whether some are waiting\n",
 	} {
 		if code, _, errs := verbAgainst(t, responding(http.StatusOK, "{}"), strings.Fields(command)...); code != exitDone || errs != want {
 			t.Errorf("%s: %d %q", command, code, errs)

@@ -181,7 +181,6 @@ func TestSessionsVerbs_ListGetAndRevoke(t *testing.T) {
 		{"sessions --user-id a", exitUsage, nil, `"holdfast sessions list --user-id ada"`},
 		{"events a", exitUsage, nil, `"holdfast events --user-id USER"`},
 		{"sessions list a b", exitUsage, nil, `"holdfast sessions list USER"`},
-		{"sessions list a --tenant-id b", exitUsage, nil, "one user or one tenant"},
 		{"sessions list a --limit -1", exitUsage, nil, "limit must not be"},
 		{"sessions get " + sessionA, exitDone, []string{"alice"}, ""},
 		{"sessions get", exitUsage, nil, "usage: holdfast sessions get ID"},

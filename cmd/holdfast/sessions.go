@@ -38,7 +38,7 @@ func (p *program) sessionsListVerb() *cobra.Command {
 		flags: func(f *settings.Flags) {
 			r.Flags(f)
 			f.LimitVar(&user, "user-id", "list the sessions of this user; the same as the argument USER")
-			f.LimitVar(&tenant, "tenant-id", "list the sessions of this tenant")
+			f.LimitVar(&tenant, "tenant-id", "list the sessions of this tenant, or only the user's sessions there")
 			f.TargetVar(&person.Email, "email", "list the sessions with this email address")
 			f.TargetVar(&person.Name, "name", "list the sessions with this login name")
 			f.LimitVar(&address, "address", "list the sessions from this IP address, address prefix, or network such as 192.0.2.0/24")
@@ -62,18 +62,18 @@ func (p *program) sessionsListVerb() *cobra.Command {
 				}
 			}
 			switch {
-			case len(args) == 1 && args[0] != "" && tenant == "":
+			case len(args) == 1 && args[0] != "":
 				var err error
 				if user, err = sessionops.ReadUser(args[0], os.Stdin); err != nil {
 					return err
 				}
 			case len(args) > 0 || tenant == "" && len(filter) == 0:
-				return &usageError{faults: []error{errors.New(`one user or one tenant is required, or an email, name, address, device, or label: "holdfast sessions list USER", "holdfast sessions list --tenant-id TENANT", "holdfast sessions list --email ada@example.com", or "holdfast sessions list --address 192.0.2.1"`)}}
+				return &usageError{faults: []error{errors.New(`one user is required, or a tenant, email, name, address, device, or label: "holdfast sessions list USER", "holdfast sessions list --tenant-id TENANT", "holdfast sessions list --email ada@example.com", or "holdfast sessions list --address 192.0.2.1"`)}}
 			}
 			if all || limit == 0 {
 				limit = math.MaxInt
 			}
-			return sessionops.List(ctx, r, p.console(), user, tenant, filter, limit)
+			return sessionops.List(ctx, r, p.console(), user, sessionops.CleanName(tenant), filter, limit)
 		},
 	})
 }
@@ -88,16 +88,21 @@ func (p *program) sessionsGetVerb() *cobra.Command {
 }
 
 func (p *program) sessionsHistoryVerb() *cobra.Command {
-	r := &remote.Remote{}
+	r, tenant := &remote.Remote{}, ""
 	return p.command(verb{
 		use: "history USER", short: "list a user's logins, logouts, and rejected logins, newest first (service or support key)", args: 1,
-		flags: r.Flags, check: r.Check,
+		flags: func(f *settings.Flags) {
+			r.Flags(f)
+			f.LimitVar(&tenant, "tenant-id", "only the user's events in this tenant")
+			f.AllowEmptyLimits(func([]string) bool { return true })
+		},
+		check: r.Check,
 		run: func(ctx context.Context, args []string) error {
 			user, err := sessionops.ReadUser(args[0], os.Stdin)
 			if err != nil {
 				return err
 			}
-			return sessionops.History(ctx, r, p.console(), user)
+			return sessionops.History(ctx, r, p.console(), user, sessionops.CleanName(tenant))
 		},
 	})
 }
@@ -140,26 +145,28 @@ func (p *program) sessionsRevokeUserVerb() *cobra.Command {
 	var logout sessionops.Logout
 	return p.command(verb{
 		use: "revoke-user USER", short: "log a user out everywhere, and reject their earlier login JWTs (service or support key)", args: 1,
-		long: "Revokes all of a user's sessions. The ID must match exactly. If the user has no sessions, and another user's ID differs only in\n" +
-			"case, accents, or spaces, the command names that user and exits with code 1.\n" +
+		long: "Revokes all of a user's sessions, in every tenant or only in --tenant-id. The ID must match exactly. If the user has no sessions,\n" +
+			"and another user's ID differs only in case, accents, or spaces, the command names that user and exits with code 1.\n" +
 			listsOfUsers + "\n\n" +
 			"If the user owns unlinked items, which may be logins, the command exits with code 1 unless you pass --namespaces.\n\n" +
 			"If you don't know the ID, pass --email or --name instead of USER, as in --email ada@example.com. The command searches\n" +
-			"the live sessions, prints whom it found, and logs that user out. If it finds nobody, several users, or a user ID with\n" +
-			"sessions in several tenants, it revokes nothing and exits with code 1.\n\n" +
+			"the live sessions, prints whom it found, and logs that person out. It spares other people who have the same ID in a\n" +
+			"tenant with its own key. If it finds nobody or several people, it revokes nothing and exits with code 1.\n\n" +
 			"--email also takes a list of up to 1,000 addresses, as a mail program copies it, or - for standard input. The command\n" +
-			"revokes nothing unless each address finds exactly one user.",
+			"revokes nothing unless each address finds exactly one person.",
 		argsReplaced: func() bool { return !person.IsZero() },
 		flags: func(f *settings.Flags) {
 			r.Flags(f)
 			f.TargetVar(&person.Email, "email", "find the user by this email address, or several by a list")
 			f.TargetVar(&person.Name, "name", "find the user by this login name")
+			f.LimitVar(&logout.Tenant, "tenant-id", "only the user's sessions in this tenant; with --email or --name, the person who matches there")
 			f.NamesVar(&logout.Namespaces, "namespaces", nil,
 				"also delete the user's items in these namespaces, such as express-session; none if no items are logins (the only value for a support key)")
 			f.BoolVar(&logout.Wait, "wait", false, "wait until every node has applied the logout, list those nodes, and fail if one is missing")
 		},
 		check: r.Check,
 		run: func(ctx context.Context, args []string) error {
+			logout.Tenant = sessionops.CleanName(logout.Tenant)
 			if !person.IsZero() {
 				addresses, err := sessionops.ReadAddresses(person.Email, os.Stdin, p.stderr)
 				if err != nil {

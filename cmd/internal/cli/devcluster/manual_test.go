@@ -44,12 +44,17 @@ func TestManual_OperatorCommandsSucceed(t *testing.T) {
 	identity := must.Get(age.GenerateX25519Identity())(t)                                // in backups.md, age-keygen writes these files
 	must.Do(t, os.WriteFile(filepath.Join(s.dir, "backup.key"), []byte(identity.String()), 0o600))
 	must.Do(t, os.WriteFile(filepath.Join(s.dir, "backup.pub"), []byte(identity.Recipient().String()), 0o600))
-	s.run(`curl --fail `+loopback(s.port+1)+`/api/sessions/create/ -H "Authorization: Bearer $HOLDFAST_KEY" -H 'Content-Type: application/json' `+
-		`-d '{"user_id":"7f3a9c1e","app":"wiki","email":"ada@example.com"}'`, succeeds) // logout.md finds it
-	s.run(`curl --fail `+loopback(s.port+1)+`/api/sessions/create/ -H "Authorization: Bearer $HOLDFAST_KEY" -H 'Content-Type: application/json' `+
-		`-d '{"user_id":"ada"}'`, succeeds) // otherwise, ada would seem to mean dev|ada
+	logIn := func(body string) {
+		s.run(`curl --fail `+loopback(s.port+1)+`/api/sessions/create/ -H "Authorization: Bearer $HOLDFAST_KEY" `+
+			`-H 'Content-Type: application/json' -d '`+body+`'`, succeeds)
+	}
+	logIn(`{"user_id":"7f3a9c1e","app":"wiki","email":"ada@example.com"}`) // logout.md finds it
+	logIn(`{"user_id":"ada"}`)                                             // otherwise, ada would seem to mean dev|ada
 	hook := ""
 	for _, page := range []string{"install", "trouble", "runbooks/README", "keys", "logout", "tenants", "personal-data", "console", "webhooks", "operations", "recovery", "backups"} {
+		if page == "tenants" { // logout.md has logged everyone out
+			logIn(`{"user_id":"4","tenant_id":"acme","email":"dee@example.org"}`)
+		}
 		text := string(must.Get(os.ReadFile("../../../../docs/" + page + ".md"))(t))
 		commands := runnable.FindAllString(strings.Join(shellBlock.FindAllString(text, -1), "\n"), -1)
 		if len(commands) == 0 {

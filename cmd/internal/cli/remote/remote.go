@@ -149,9 +149,10 @@ func IsNotFound(err error) bool {
 }
 
 // Ask sends a request to one node after the other until one responds, and decodes the response into out. It skips nodes that
-// cannot be reached or that respond with 503. Such a node may execute the request all the same, even much later, so all
-// attempts of a write have the same Idempotency-Key. If a route ignores that header, its requests must be safe to repeat, and
-// the response describes the last execution, which may have changed nothing.
+// cannot be reached or that respond with 503, except for upgrade_pending, which concerns the whole cluster. A skipped node may
+// execute the request all the same, even much later, so all attempts of a write have the same Idempotency-Key. If a route
+// ignores that header, its requests must be safe to repeat, and the response describes the last execution, which may have
+// changed nothing.
 func (r *Remote) Ask(ctx context.Context, method, path string, out any) error {
 	return r.Send(ctx, method, path, nil, out)
 }
@@ -173,7 +174,8 @@ func (r *Remote) Send(ctx context.Context, method, path string, in, out any) err
 		if err == nil {
 			r.prefer(i)
 		}
-		if err == nil || (responded && rejected.Status != http.StatusServiceUnavailable) || ctx.Err() != nil {
+		final := responded && (rejected.Status != http.StatusServiceUnavailable || rejected.Code == string(session.CodeUpgradePending))
+		if err == nil || final || ctx.Err() != nil {
 			return err
 		}
 		faults = append(faults, err)

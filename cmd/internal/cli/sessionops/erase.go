@@ -63,7 +63,7 @@ func (e *EraseUser) Run(ctx context.Context, c output.Console, users []string) e
 		fmt.Fprintf(said, remains, logout)
 	}
 	if len(users) > 1 || e.Output == output.JSON {
-		sayUnmatched(c, "sessions, items, or events", unmatched, users)
+		sayUnmatched(c, "sessions, items, or events", e.tenant, unmatched, users)
 	}
 	return errors.Join(faults...)
 }
@@ -105,7 +105,7 @@ func (e *EraseUser) preview(ctx context.Context, user string) (operator.Erased, 
 				return []string{id}, err
 			}
 		}
-		return usersLike(ctx, &e.Remote, id)
+		return usersLike(ctx, &e.Remote, id, "")
 	}
 	found, err := e.send(ctx, "?dry_run", user, false)
 	if err != nil || !isEmpty(&found) {
@@ -178,15 +178,9 @@ func describeErased(w io.Writer, verb, user string, counts *operator.Erased) {
 	if !counts.Done {
 		verb += " at least"
 	}
-	fmt.Fprintf(w, "%s %s, %s, and %s of %s", verb,
-		output.Count(counts.Sessions, "session"), output.Count(counts.Items, "item"), output.Count(counts.Events, "event"), typed(user))
-	if n := len(counts.Tenants); n > 0 {
-		fmt.Fprintf(w, ", in the %s %s", output.Plural(n, "tenant"), output.Listed(counts.Tenants))
-		if counts.WithoutTenant {
-			fmt.Fprint(w, " and without a tenant")
-		}
-	}
-	fmt.Fprintln(w)
+	fmt.Fprintf(w, "%s %s, %s, and %s of %s%s\n", verb,
+		output.Count(counts.Sessions, "session"), output.Count(counts.Items, "item"), output.Count(counts.Events, "event"),
+		typed(user), inTenants(counts.Tenants, counts.WithoutTenant))
 	if n := len(counts.Namespaces); n > 0 {
 		fmt.Fprintf(w, "  items in the %s %s\n", output.Plural(n, "namespace"), output.Listed(counts.Namespaces))
 	}

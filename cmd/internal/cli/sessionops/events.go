@@ -110,7 +110,7 @@ func (e *Events) List(ctx context.Context, c output.Console) error {
 		found = found || len(page.Events) > 0
 		if page.Next == "" {
 			if !found && e.user != "" {
-				return hintAtUser(ctx, &e.Remote, c, "events", CleanName(e.user))
+				return hintAtUser(ctx, &e.Remote, c, "events", target{User: CleanName(e.user)})
 			}
 			if !found {
 				sayNone(c, "events")

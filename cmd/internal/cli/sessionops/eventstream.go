@@ -31,7 +31,7 @@ const (
 // was printed. Follow returns an error if a node responds with a 4xx status other than 429.
 func (e *Events) Follow(ctx context.Context, c output.Console) error {
 	if user := CleanName(e.user); user != "" {
-		if err := checkMeant(user, func(id string) ([]string, error) { return usersLike(ctx, &e.Remote, id) }); err != nil {
+		if err := checkMeant(user, func(id string) ([]string, error) { return usersLike(ctx, &e.Remote, id, "") }); err != nil {
 			fmt.Fprintf(c.Err, "holdfast: %v; waiting for events\n", err)
 		}
 	}

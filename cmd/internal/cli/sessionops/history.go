@@ -7,35 +7,51 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 )
 
-// History prints the logins of a user and their ends, the newest first. It prints each page before it asks for the
-// next one.
-func History(ctx context.Context, r *remote.Remote, c output.Console, user string) error {
-	list, table := &output.ListWriter{W: c.Out}, &output.TableWriter{W: c.Out, Header: []any{"time", "event", "reason", "device", "ip", "session"}}
-	query := url.Values{"user_id": {user}, "limit": {"1000"}}
-	for found := false; ; {
-		var page struct {
-			Events []json.RawMessage `json:"events"`
-			Next   string            `json:"next"`
-			Since  time.Time         `json:"complete_since"`
-		}
-		if err := r.Ask(ctx, http.MethodGet, "/api/history/?"+query.Encode(), &page); err != nil {
+// historyPage is a page of a user's history.
+type historyPage struct {
+	Events []json.RawMessage `json:"events"`
+	Next   string            `json:"next"`
+	Since  time.Time         `json:"complete_since"`
+}
+
+// historyEvent holds the fields of an event that the table shows.
+type historyEvent struct {
+	eventView
+	TenantID     string `json:"tenant_id"`
+	TenantHasKey *bool  `json:"tenant_has_key"` // nil without tenant keys
+	Device       struct {
+		IP    string `json:"ip"`
+		Name  string `json:"name"`
+		Label string `json:"label"`
+	} `json:"device"`
+}
+
+// History prints the logins of a user and their ends, the newest first, in one tenant or in all. It prints each page before it
+// asks for the next one.
+func History(ctx context.Context, r *remote.Remote, c output.Console, user, tenant string) error {
+	list, table := &output.ListWriter{W: c.Out}, &output.TableWriter{W: c.Out}
+	write := func(page []json.RawMessage) error { return writeHistory(table, page) }
+	if r.Output == output.JSON {
+		write = list.Write
+	}
+	who := target{User: user, Tenant: tenant}
+	for found, cursor := false, ""; ; {
+		page, err := who.history(ctx, r, cursor)
+		if err != nil {
 			return err
-		}
-		write := func(page []json.RawMessage) error { return writeHistory(table, page) }
-		if r.Output == output.JSON {
-			write = list.Write
 		}
 		if err := write(page.Events); err != nil {
 			return err
 		}
-		found = found || len(page.Events) > 0
-		if query.Set("cursor", page.Next); page.Next != "" {
+		found, cursor = found || len(page.Events) > 0, page.Next
+		if cursor != "" {
 			continue
 		}
 		fmt.Fprintf(c.Err, "holdfast: the history is complete since %s\n", page.Since.Format(output.TimeFormat))
@@ -45,27 +61,62 @@ func History(ctx context.Context, r *remote.Remote, c output.Console, user strin
 			}
 		}
 		if !found {
-			return hintAtUser(ctx, r, c, "events", user)
+			return hintAtUser(ctx, r, c, "events", who)
 		}
 		return nil
 	}
 }
 
+// history returns the next page that has events of the target, or else the last page.
+func (t target) history(ctx context.Context, r *remote.Remote, cursor string) (historyPage, error) {
+	query := url.Values{"user_id": {t.User}, "limit": {"1000"}}
+	if t.Tenant != "" {
+		query.Set("tenant_id", t.Tenant)
+	}
+	for {
+		if cursor != "" {
+			query.Set("cursor", cursor)
+		}
+		var page historyPage
+		if err := r.Ask(ctx, http.MethodGet, "/api/history/?"+query.Encode(), &page); err != nil {
+			return page, err
+		}
+		page.Events = slices.DeleteFunc(page.Events, func(raw json.RawMessage) bool { // nodes up to 0.19.0 ignore the tenant
+			var e historyEvent
+			return t.Tenant != "" && json.Unmarshal(raw, &e) == nil && e.TenantID != t.Tenant
+		})
+		if cursor = page.Next; cursor == "" || len(page.Events) > 0 {
+			return page, nil
+		}
+	}
+}
+
+func (t target) hasHistory(ctx context.Context, r *remote.Remote) (bool, error) {
+	page, err := t.history(ctx, r, "")
+	return len(page.Events) > 0, err
+}
+
+// writeHistory prints a page. The first page decides whether the table shows tenants: it does if the cluster has tenant keys.
 func writeHistory(to *output.TableWriter, events []json.RawMessage) error {
+	header := []any{"time", "event", "reason", "device", "ip", "session", "tenant"}
+	columns := len(header) - 1
 	rows := make([][]any, 0, len(events))
 	for _, raw := range events {
-		var e struct {
-			eventView
-			Device struct {
-				IP    string `json:"ip"`
-				Name  string `json:"name"`
-				Label string `json:"label"`
-			} `json:"device"`
-		}
+		var e historyEvent
 		if err := json.Unmarshal(raw, &e); err != nil {
 			return fmt.Errorf("cannot decode an event: %w", err)
 		}
-		rows = append(rows, []any{e.Time.Format(output.TimeFormat), e.Type, e.Reason, cmp.Or(e.Device.Label, e.Device.Name), e.Device.IP, e.SessionID})
+		if e.TenantHasKey != nil {
+			columns = len(header)
+		}
+		device := cmp.Or(e.Device.Label, e.Device.Name)
+		rows = append(rows, []any{e.Time.Format(output.TimeFormat), e.Type, e.Reason, device, e.Device.IP, e.SessionID, e.TenantID})
+	}
+	if to.Header == nil {
+		to.Header = header[:columns]
+	}
+	for i := range rows {
+		rows[i] = rows[i][:len(to.Header)]
 	}
 	return to.Write(rows)
 }

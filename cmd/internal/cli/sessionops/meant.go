@@ -29,13 +29,17 @@ type lookup func(id string) ([]string, error)
 // hintAtUser is called by a command that has found none of "what" for a user, and says so. If another user may have been meant, it
 // returns an error that names that user. If the given user exists, it only prints the name, because the command has found all
 // that there is.
-func hintAtUser(ctx context.Context, r *remote.Remote, c output.Console, what, user string) error {
-	return hint(c, what, user, func(id string) ([]string, error) { return usersLike(ctx, r, id) })
+func hintAtUser(ctx context.Context, r *remote.Remote, c output.Console, what string, who target) error {
+	if err := who.checkTenant(ctx, r); err != nil {
+		return err
+	}
+	like := func(id string) ([]string, error) { return usersLike(ctx, r, id, who.Tenant) }
+	return hint(c, what+" of "+who.String(), who.User, like)
 }
 
 // hintAtTenant is like hintAtUser, for a tenant.
 func hintAtTenant(ctx context.Context, r *remote.Remote, c output.Console, what, tenant string) error {
-	return hint(c, what, tenant, func(id string) ([]string, error) { return tenantsLike(ctx, r, id) })
+	return hint(c, what+" of "+typed(tenant), tenant, func(id string) ([]string, error) { return tenantsLike(ctx, r, id) })
 }
 
 func hint(c output.Console, what, wanted string, like lookup) error {
@@ -49,7 +53,7 @@ func hint(c output.Console, what, wanted string, like lookup) error {
 		fmt.Fprintf(c.Err, "holdfast: %v\n", err)
 		return nil
 	}
-	sayNone(c, what+" of "+typed(wanted))
+	sayNone(c, what)
 	return nil
 }
 
@@ -57,12 +61,13 @@ func hint(c output.Console, what, wanted string, like lookup) error {
 func sayNone(c output.Console, what string) { fmt.Fprintf(c.Err, "holdfast: found no %s\n", what) }
 
 // sayUnmatched prints the last line of a run for a list of users, some of whom have none of "what".
-func sayUnmatched(c output.Console, what string, unmatched, users []string) {
+func sayUnmatched(c output.Console, what, tenant string, unmatched, users []string) {
 	switch {
 	case len(unmatched) == 1:
-		sayNone(c, what+" of "+typed(unmatched[0]))
+		sayNone(c, what+" of "+typed(unmatched[0])+inTenant(tenant))
 	case len(unmatched) > 1:
-		sayNone(c, fmt.Sprintf("%s of %d of the %d users, such as %s", what, len(unmatched), len(users), typed(unmatched[0])))
+		sayNone(c, fmt.Sprintf("%s of %d of the %d users%s, such as %s",
+			what, len(unmatched), len(users), inTenant(tenant), typed(unmatched[0])))
 	}
 }
 
@@ -160,10 +165,13 @@ func readings(line string) (ids []string) {
 	return ids
 }
 
-// usersLike returns the users whose ids look like the given one. The user with this id may be among them.
-func usersLike(ctx context.Context, r *remote.Remote, user string) ([]string, error) {
+// usersLike returns the users whose ids look like the given one, in a tenant or in all. The user with this id may be among them.
+func usersLike(ctx context.Context, r *remote.Remote, user, tenant string) ([]string, error) {
 	// Earlier releases ignore "whole", and find only other capitals.
 	query := url.Values{"prefix": {user}, "whole": {"true"}}
+	if tenant != "" {
+		query.Set("tenant_id", tenant)
+	}
 	var all []string
 	for {
 		ids, next, err := listUsers(ctx, r, query)

@@ -154,8 +154,7 @@ func (n *nearby) meantBy(ctx context.Context, line string) (ids []string) {
 		ids = append(ids, n.usersMatching(n.addressed, ProfileFilter{Email: address})...)
 	}
 	// An ID that has a history is a user who is logged out. So 42 doesn't mean github|42, or somebody who calls themselves 42.
-	known, _ := n.users(ctx, url.Values{"prefix": {line}, "whole": {"true"}})
-	if !slices.Contains(known, line) {
+	if !n.isKnown(ctx, line) {
 		ids = append(ids, n.withName(ctx, line)...)
 		for _, part := range append(readings(line), line) {
 			ids = append(ids, n.withLongerID(ctx, part)...)
@@ -163,6 +162,16 @@ func (n *nearby) meantBy(ctx context.Context, line string) (ids []string) {
 		}
 	}
 	return slices.DeleteFunc(session.SortedKeys(ids), func(id string) bool { return id == line })
+}
+
+// isKnown reports whether a user in the set has this ID.
+func (n *nearby) isKnown(ctx context.Context, id string) bool {
+	ids, _ := n.users(ctx, url.Values{"prefix": {id}, "whole": {"true"}})
+	known := slices.Contains(ids, id)
+	if known && n.among.tenant != "" {
+		known, n.err = target{User: id, Tenant: n.among.tenant}.hasHistory(ctx, n.r)
+	}
+	return known
 }
 
 // withName returns the users who have a login name. It sends only one request, so it can miss users in a large cluster.

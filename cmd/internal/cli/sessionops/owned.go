@@ -2,6 +2,7 @@ package sessionops
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -13,19 +14,37 @@ import (
 
 // ownedItems holds the fields of a response that say where a user owns unlinked items.
 type ownedItems struct {
-	Owned  []string `json:"item_namespaces,omitempty"`
-	Hidden bool     `json:"items_hidden,omitempty"`
+	Owned   []string `json:"item_namespaces,omitempty"`
+	Foreign []string `json:"foreign_namespaces,omitempty"` // where the items are those of another person with the same ID
+	Hidden  bool     `json:"items_hidden,omitempty"`
 }
 
 // say tells an operator that a user may still be logged in through a framework's session store.
-func (o ownedItems) say(c output.Console, user string) {
-	const remedy = `If a framework keeps logins there, an operator can end them with "holdfast sessions revoke-user USER --namespaces NAMESPACE"`
+func (o ownedItems) say(c output.Console, who target) {
+	remedy := `If a framework keeps logins there, an operator can end them with "holdfast sessions revoke-user USER` +
+		tenantFlag(who.Tenant) + ` --namespaces NAMESPACE"`
+	if who.Tenant == "" && (o.Hidden || who.Keyless) {
+		remedy += everyTenant
+	}
 	if len(o.Owned) > 0 {
-		fmt.Fprintf(c.Err, "NOT covered: the items of %s in %s. %s\n", typed(user), output.Listed(o.Owned), remedy)
+		fmt.Fprintf(c.Err, "NOT covered: the items of %s in %s. %s\n", typed(who.User), output.Listed(o.Owned), remedy)
 	}
 	if o.Hidden {
 		fmt.Fprintf(c.Err, "Not checked: unlinked items in namespaces that this key can't access. %s\n", remedy)
 	}
+}
+
+// withoutForeign returns the namespaces in which the items may be deleted, and an error that names the others.
+func (o ownedItems) withoutForeign(namespaces []string) (own []string, err error) {
+	for _, name := range namespaces {
+		if slices.Contains(o.Foreign, name) {
+			err = errors.Join(err, fmt.Errorf("the items in %s weren't deleted, because only another tenant's keys have that "+
+				"namespace, so they're somebody else's: remove it from --namespaces", typed(name)))
+		} else {
+			own = append(own, name)
+		}
+	}
+	return own, err
 }
 
 // deleteOwned deletes a user's items in the namespaces. It returns their number, and the nodes that may still serve them.

@@ -21,43 +21,67 @@ import (
 // ProfileFilter holds the values of --email and --name.
 type ProfileFilter = session.ProfileFilter
 
-// person is a user ID in one tenant, with what its sessions say. In another tenant, the same ID can be somebody else.
+// person is a user ID in a tenant that has its own key, or in all other tenants, with what its sessions say.
 type person struct {
 	UserID   string   `json:"user_id"`
-	TenantID string   `json:"tenant_id,omitempty"`
+	TenantID string   `json:"tenant_id,omitempty"` // empty if the sessions have several
 	Names    []string `json:"names,omitempty"`
 	Emails   []string `json:"emails,omitempty"`
 	Apps     []string `json:"apps,omitempty"`
 	Sessions int      `json:"sessions"`
+
+	tenants  []string // sorted, with "" for the sessions without one
+	hasKey   *bool    // nil unless the node has said it
+	sessions []sessionView
 }
 
-// RevokePeople finds the user with each email address, prints whom it found, and revokes all sessions of those users. It revokes
+// target returns the target of a logout that reaches all of the person's sessions, and nobody else's.
+func (p *person) target() target {
+	switch {
+	case p.hasKey != nil && *p.hasKey:
+		return target{User: p.UserID, Tenant: p.TenantID}
+	case p.hasKey != nil, len(p.tenants) > 1: // an older node doesn't say which tenants have keys, and rejects this
+		return target{User: p.UserID, Keyless: true}
+	}
+	return target{User: p.UserID}
+}
+
+func comparePeople(a, b *person) int {
+	return cmp.Or(cmp.Compare(a.UserID, b.UserID), slices.Compare(a.tenants, b.tenants))
+}
+
+// RevokePeople finds the person with each email address, prints whom it found, and revokes all sessions of those people. It revokes
 // nothing unless each address finds exactly one person. The login name is optional. To search by name only, pass one empty address.
 func RevokePeople(ctx context.Context, r *remote.Remote, c output.Console, addresses []string, name string, o Logout) error {
 	sessions, err := searchAddresses(ctx, r, c, addresses, name)
 	if err != nil {
 		return fmt.Errorf("nothing was revoked, because the search didn't finish: %w", err)
 	}
-	people := make(map[string]*person)
+	byTarget := make(map[target]*person)
 	var doubts []error
 	for _, address := range addresses {
-		found, err := findPerson(ctx, r, c, ProfileFilter{Email: address, Name: name}, sessions)
+		found, err := findPerson(ctx, r, c, ProfileFilter{Email: address, Name: name}, o.Tenant, sessions)
 		switch _, doubtful := errors.AsType[doubtError](err); {
 		case doubtful:
 			doubts = append(doubts, err)
 		case err != nil:
 			return err
 		default:
-			people[found.UserID] = found
+			byTarget[found.target()] = found
 		}
 	}
 	if len(doubts) > 0 {
 		return errors.Join(doubts...)
 	}
+	people := slices.SortedFunc(maps.Values(byTarget), comparePeople)
 	if r.Output != output.JSON {
-		writePeople(c.Out, slices.SortedFunc(maps.Values(people), func(a, b *person) int { return cmp.Compare(a.UserID, b.UserID) }))
+		writePeople(c.Out, people)
 	}
-	_, err = revokeEach(ctx, r, c, slices.Sorted(maps.Keys(people)), people, o)
+	var targets []target
+	for _, p := range people {
+		targets = append(targets, p.target())
+	}
+	_, err = revokeEach(ctx, r, c, targets, byTarget, o)
 	return err
 }
 
@@ -68,10 +92,9 @@ func doubt(format string, args ...any) error {
 	return doubtError{fmt.Errorf("nothing was revoked, because "+format, args...)}
 }
 
-// findPerson returns the only person who matches the filter among the results of a search. If there are several, it prints them and
-// returns an error.
-func findPerson(ctx context.Context, r *remote.Remote, c output.Console, filter ProfileFilter, results []sessionView) (*person, error) {
-	const useID = `pick the right one, and run "holdfast sessions revoke-user USER" with the user ID`
+// findPerson returns the only person who matches the filter among the results of a search, in the tenant unless it's empty. If there
+// are several, it prints them and returns an error.
+func findPerson(ctx context.Context, r *remote.Remote, c output.Console, filter ProfileFilter, tenant string, results []sessionView) (*person, error) {
 	var flags []string
 	for _, field := range [][2]string{{"email", filter.Email}, {"name", filter.Name}} {
 		if field[1] != "" {
@@ -85,7 +108,15 @@ func findPerson(ctx context.Context, r *remote.Remote, c output.Console, filter 
 			matching = append(matching, s)
 		}
 	}
-	people := peopleOf(matching)
+	everywhere := peopleOf(matching)
+	people := slices.DeleteFunc(slices.Clone(everywhere), func(p *person) bool {
+		return tenant != "" && !slices.Contains(p.tenants, tenant)
+	})
+	if len(people) == 0 && len(everywhere) > 0 {
+		writePeople(c.Err, everywhere)
+		return nil, doubt("%s matches nobody%s, only elsewhere: check the tenant's spelling", wanted, inTenant(tenant))
+	}
+	wanted += tenantFlag(tenant)
 	if len(people) == 0 && filter.Email != "" {
 		return nil, doubt("no session has %s. The person may still be logged in: a session has an address "+
 			"only if the identity provider has verified it, or the app's store sends a profile. Check the spelling, or pass --name or the user ID instead", wanted)
@@ -95,24 +126,32 @@ func findPerson(ctx context.Context, r *remote.Remote, c output.Console, filter 
 	}
 	if len(people) > 1 {
 		writePeople(c.Err, people)
-		return nil, doubt("%s matches %d people: %s", wanted, len(people), useID)
+		limit := tenantFlag(tenant) + `" with the user ID`
+		if tenant == "" && people[0].hasKey != nil {
+			limit = ` --tenant-id TENANT" with the user ID and the tenant` + everyTenant
+		}
+		return nil, doubt(`%s matches %d people: pick the right one, and run "holdfast sessions revoke-user USER%s`,
+			wanted, len(people), limit)
 	}
+	return withAllSessions(ctx, r, people[0])
+}
 
-	// A logout covers the user ID in all tenants, and a tenant's key can create a session with anybody's ID and any address.
-	sessions, err := readSessions(ctx, r, url.Values{"user_id": {people[0].UserID}}, nil)
+// withAllSessions describes a person by all of their sessions, including those that a search hasn't matched.
+func withAllSessions(ctx context.Context, r *remote.Remote, match *person) (*person, error) {
+	sessions, err := readSessions(ctx, r, url.Values{"user_id": {match.UserID}}, nil)
 	if err != nil {
 		return nil, err
 	}
-	match, reached := people[0], peopleOf(sessions)
-	if slices.ContainsFunc(reached, func(p *person) bool { return p.TenantID != match.TenantID }) {
-		writePeople(c.Err, reached)
-		return nil, doubt("the user ID that %s matches also has sessions in another tenant, where it may be somebody else: "+
-			`to log it out in all tenants, run "holdfast sessions revoke-user USER" with that ID; for one tenant, use that tenant's key`, wanted)
+	whole := &person{UserID: match.UserID, TenantID: match.TenantID, tenants: match.tenants, hasKey: match.hasKey}
+	for _, s := range sessions {
+		if match.hasKey == nil || s.keyedTenant() == match.target().Tenant {
+			whole.add(&s)
+		}
 	}
-	if len(reached) == 0 { // the sessions have just ended
+	if whole.Sessions == 0 { // they have just ended
 		return match, nil
 	}
-	return reached[0], nil
+	return whole, nil
 }
 
 // isOf reports whether the session's user has the filter's address and name. The profile of an impersonation doesn't count,
@@ -121,22 +160,36 @@ func (s *sessionView) isOf(filter ProfileFilter) bool {
 	return s.UserID != "" && s.Act.Sub == "" && filter.Matches(&session.Profile{Email: s.Email, Name: s.Name})
 }
 
+// keyedTenant returns the session's tenant if it has its own key. Together with the user ID, that identifies a person.
+func (s *sessionView) keyedTenant() string {
+	if s.TenantHasKey == nil || !*s.TenantHasKey {
+		return ""
+	}
+	return s.TenantID
+}
+
 // peopleOf groups sessions by person, sorted by user ID and tenant.
 func peopleOf(sessions []sessionView) []*person {
 	people := make(map[[2]string]*person)
 	for _, s := range sessions {
-		key := [2]string{s.UserID, s.TenantID}
-		p := cmp.Or(people[key], &person{UserID: s.UserID, TenantID: s.TenantID})
-		people[key] = p
-		p.Sessions++
-		p.Apps = withText(p.Apps, s.App)
-		if s.Act.Sub == "" {
-			p.Names, p.Emails = withText(p.Names, s.Name), withText(p.Emails, s.Email)
-		}
+		key := [2]string{s.UserID, s.keyedTenant()}
+		people[key] = cmp.Or(people[key], &person{UserID: s.UserID, TenantID: s.TenantID, hasKey: s.TenantHasKey})
+		people[key].add(&s)
 	}
-	return slices.SortedFunc(maps.Values(people), func(a, b *person) int {
-		return cmp.Or(cmp.Compare(a.UserID, b.UserID), cmp.Compare(a.TenantID, b.TenantID))
-	})
+	return slices.SortedFunc(maps.Values(people), comparePeople)
+}
+
+func (p *person) add(s *sessionView) {
+	p.sessions = append(p.sessions, *s)
+	p.Sessions++
+	p.Apps = withText(p.Apps, s.App)
+	if s.Act.Sub == "" {
+		p.Names, p.Emails = withText(p.Names, s.Name), withText(p.Emails, s.Email)
+	}
+	p.tenants = session.SortedKeys(append(slices.Clone(p.tenants), s.TenantID))
+	if len(p.tenants) > 1 {
+		p.TenantID = ""
+	}
 }
 
 // withText adds a text to a sorted set, unless the text is empty.
@@ -148,7 +201,8 @@ func withText(set []string, text string) []string {
 	return slices.Insert(set, i, text)
 }
 
-// writePeople prints a table. It quotes names and escapes invisible characters, so that no user can pose as another.
+// writePeople prints a row for each person and tenant. It quotes names and escapes invisible characters, so that no
+// user can pose as another.
 func writePeople(w io.Writer, people []*person) {
 	quoted := func(texts ...string) string {
 		var words []string
@@ -161,7 +215,17 @@ func writePeople(w io.Writer, people []*person) {
 	}
 	var rows [][]any
 	for _, p := range people {
-		rows = append(rows, []any{quoted(p.UserID), quoted(p.Names...), quoted(p.Emails...), quoted(p.TenantID), quoted(p.Apps...), p.Sessions})
+		for _, tenant := range p.tenants {
+			there := &person{}
+			for _, s := range p.sessions {
+				if s.TenantID == tenant {
+					there.add(&s)
+				}
+			}
+			rows = append(rows, []any{
+				quoted(p.UserID), quoted(there.Names...), quoted(there.Emails...), quoted(tenant), quoted(there.Apps...), there.Sessions,
+			})
+		}
 	}
 	output.WriteTable(w, []any{"user", "name", "email", "tenant", "apps", "sessions"}, rows)
 }

@@ -1,6 +1,7 @@
 package sessionops
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -137,6 +138,7 @@ func revokeOne(ctx context.Context, r *remote.Remote, id session.ID, first *atom
 
 // Logout holds the options of `sessions revoke-user`.
 type Logout struct {
+	Tenant     string // limits a user ID to this tenant, or picks one of the people whom a search has found
 	Wait       bool
 	Namespaces []string // in which the user's items are deleted too, or "none"
 }
@@ -144,32 +146,38 @@ type Logout struct {
 // RevokeUsers logs each user out everywhere, and says which IDs had no sessions.
 func RevokeUsers(ctx context.Context, r *remote.Remote, c output.Console, users []string, o Logout) error {
 	explainPaste(c.Err, users, "pass the list to --email instead")
-	unmatched, err := revokeEach(ctx, r, c, users, nil, o)
+	var targets []target
+	for _, user := range users {
+		targets = append(targets, target{User: user, Tenant: o.Tenant})
+	}
+	unmatched, err := revokeEach(ctx, r, c, targets, nil, o)
 	if len(unmatched) > 0 {
 		fmt.Fprintln(c.Err, "holdfast: USER is a user ID; to log someone out by email address or login name, use --email or --name")
 	}
-	err = errors.Join(err, checkNearby(ctx, r, c, unmatched, userSet{}))
-	sayUnmatched(c, "sessions", unmatched, users)
+	err = errors.Join(err, checkNearby(ctx, r, c, unmatched, userSet{tenant: o.Tenant}))
+	sayUnmatched(c, "sessions", o.Tenant, unmatched, users)
 	return err
 }
 
 // revokeEach logs out one user after the other, and returns those who had no sessions. It stops when no node can end sessions. If a
-// search has found the users, "found" has its results by user ID.
-func revokeEach(ctx context.Context, r *remote.Remote, c output.Console, users []string, found map[string]*person, o Logout) (unmatched []string, err error) {
+// search has found the users, "found" has its results.
+func revokeEach(ctx context.Context, r *remote.Remote, c output.Console, users []target, found map[target]*person, o Logout) (unmatched []string, err error) {
 	var faults []error
-	for i, user := range users {
+	for i, who := range users {
 		if len(users) > 1 && r.Output != output.JSON {
-			fmt.Fprintf(c.Out, "%s: ", typed(user))
+			fmt.Fprintf(c.Out, "%s: ", typed(who.User))
 		}
-		known, err := revokeUser(ctx, r, c, user, found[user], o)
+		known, err := revokeUser(ctx, r, c, who, found[who], o)
 		if unsent, ok := errors.AsType[unsentError](err); ok && len(users) > 1 {
 			fmt.Fprintln(c.Err, "failed")
-			if rejected, ok := errors.AsType[*remote.Rejection](unsent.error); !ok || rejected.Status != http.StatusBadRequest {
-				return nil, errors.Join(append(faults, fmt.Errorf("stopped at %s, with %s left: %w", typed(user), output.Count(len(users)-i, "user"), err))...)
+			rejected, ok := errors.AsType[*remote.Rejection](unsent.error)
+			if !ok || rejected.Status != http.StatusBadRequest && rejected.Code != string(session.CodeUpgradePending) {
+				err = fmt.Errorf("stopped at %s, with %s left: %w", who, output.Count(len(users)-i, "user"), err)
+				return nil, errors.Join(append(faults, err)...)
 			}
 		}
 		if err == nil && !known {
-			unmatched = append(unmatched, user)
+			unmatched = append(unmatched, who.User)
 		}
 		faults = append(faults, err)
 	}
@@ -181,43 +189,67 @@ type unsentError struct{ error }
 
 func (e unsentError) Unwrap() error { return e.error }
 
-// revokeUser ends all sessions of a user, and reports whether the user had sessions or items. It returns an error if the user has none and another user may
-// have been meant. With o.Wait, it also lists the nodes that already reject these sessions, and returns an error if a node may
-// still accept them. If a search has found the user, the JSON output includes that person.
-func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, user string, found *person, o Logout) (known bool, err error) {
-	like := func(id string) ([]string, error) { return usersLike(ctx, r, id) }
+// explainUpgrade names the user and the ways out if the cluster can't spare other people until it's upgraded.
+func explainUpgrade(err error, who target) error {
+	rejected, ok := errors.AsType[*remote.Rejection](err)
+	switch {
+	case ok && rejected.Code == string(session.CodeUpgradePending): // the node names the ways out
+		return fmt.Errorf("%s wasn't logged out: %w", who, err)
+	case ok && strings.Contains(rejected.Detail, `unknown member "tenant_`):
+		return fmt.Errorf("%s wasn't logged out, because the node is too old to spare other tenants: "+
+			"finish the upgrade, or log out the bare user ID, which covers every tenant; %w", who, err)
+	}
+	return err
+}
+
+// revokeUser ends all sessions of a target, and reports whether it had sessions or items. It returns an error if it has none,
+// and another user or tenant may have been meant. With o.Wait, it also lists the nodes that already reject these sessions, and
+// returns an error if a node may still accept them. If a search has found the user, the JSON output includes that person.
+func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, who target, found *person, o Logout) (known bool, err error) {
+	like := func(id string) ([]string, error) { return usersLike(ctx, r, id, who.Tenant) }
 	path := "/api/sessions/invalidate-all/"
 	if o.Wait {
 		path += "?wait=all"
 	}
 	var done struct {
-		Revoked   uint64   `json:"revoked"`
-		Index     uint64   `json:"index"`
-		AppliedOn []string `json:"applied_on"`
-		Missing   []string `json:"missing"`
-		Found     *person  `json:"found,omitempty"`
-		Deleted   uint64   `json:"deleted_items,omitempty"`
+		Revoked       uint64   `json:"revoked"`
+		Tenant        string   `json:"tenant_id,omitempty"`
+		Tenants       []string `json:"tenants,omitempty"`
+		WithoutTenant bool     `json:"without_tenant,omitempty"`
+		Index         uint64   `json:"index"`
+		AppliedOn     []string `json:"applied_on"`
+		Missing       []string `json:"missing"`
+		Found         *person  `json:"found,omitempty"`
+		Deleted       uint64   `json:"deleted_items,omitempty"`
 		ownedItems
 	}
-	if err := r.Send(ctx, http.MethodPost, path, map[string]string{"user_id": user}, &done); err != nil {
-		return false, unsentError{explainInvalid(err, user, like)}
+	if err := r.Send(ctx, http.MethodPost, path, who.logoutBody(), &done); err != nil {
+		return false, unsentError{explainInvalid(explainUpgrade(err, who), who.User, like)}
 	}
-	namespaces := withoutNone(o.Namespaces)
-	deleted, missing, err := deleteOwned(ctx, r, user, namespaces)
+	namespaces, refused := done.withoutForeign(withoutNone(o.Namespaces))
+	var mistyped error
+	if done.Revoked == 0 && found == nil {
+		mistyped = who.checkTenant(ctx, r)
+	}
+	if mistyped != nil { // the items may be anybody's
+		namespaces, done.Owned = nil, nil
+	}
+	deleted, missing, err := deleteOwned(ctx, r, who.User, namespaces)
 	if err != nil {
 		return false, unsentError{err}
 	}
 	if len(missing) > 0 {
 		done.Missing = session.SortedKeys(append(done.Missing, missing...))
 	}
-	done.Found, done.Deleted = found, deleted
+	done.Tenant, done.Found, done.Deleted = who.Tenant, found, deleted
 	done.Owned = slices.DeleteFunc(done.Owned, func(name string) bool { return slices.Contains(namespaces, name) })
 	if r.Output == output.JSON {
 		if err := output.WriteJSON(c.Out, done); err != nil {
 			return false, err
 		}
 	} else {
-		fmt.Fprintf(c.Out, "revoked %d session(s)\n", done.Revoked)
+		where := cmp.Or(inTenant(who.Tenant), inTenants(done.Tenants, done.WithoutTenant))
+		fmt.Fprintf(c.Out, "revoked %d session(s)%s\n", done.Revoked, where)
 		if len(namespaces) > 0 {
 			fmt.Fprintf(c.Out, "deleted %s in %s\n", output.Count(int(deleted), "item"), output.Listed(namespaces))
 		}
@@ -225,9 +257,16 @@ func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, user st
 			fmt.Fprintf(c.Out, "applied on: %s\n", output.Listed(done.AppliedOn))
 		}
 	}
-	done.say(c, user)
+	if found != nil && (done.Hidden || who.Keyless || o.Tenant != "") { // the remedy's bare ID could reach other people
+		done.say(c, target{User: who.User, Tenant: found.TenantID, Keyless: who.Keyless})
+	} else {
+		done.say(c, who)
+	}
+	if mistyped != nil {
+		return false, mistyped
+	}
 	if done.Revoked+deleted == 0 {
-		if err := checkMeant(user, like); err != nil {
+		if err := checkMeant(who.User, like); err != nil {
 			return false, err
 		}
 	}
@@ -237,7 +276,7 @@ func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, user st
 	}
 	if len(done.Owned) > 0 && len(o.Namespaces) == 0 {
 		err = fmt.Errorf("%s may still be logged in through %s: name the namespaces that have logins in --namespaces, "+
-			"or add --namespaces none if they have only carts or other data", typed(user), output.Listed(done.Owned))
+			"or add --namespaces none if they have only carts or other data", who, output.Listed(done.Owned))
 	}
-	return known, errors.Join(err, stillAccepting(done.Missing))
+	return known, errors.Join(err, refused, stillAccepting(done.Missing))
 }

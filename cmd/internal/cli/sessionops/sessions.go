@@ -24,6 +24,7 @@ type sessionView struct {
 	ID           string    `json:"id"`
 	UserID       string    `json:"user_id"`
 	TenantID     string    `json:"tenant_id"`
+	TenantHasKey *bool     `json:"tenant_has_key"` // nil without tenant keys, for a limited key, and from nodes up to 0.19.0
 	App          string    `json:"app"`
 	Email        string    `json:"email"`
 	Name         string    `json:"name"`
@@ -49,13 +50,13 @@ func (s *sessionView) user() string {
 	return s.UserID + " (used by " + s.Act.Sub + ")"
 }
 
-// List prints the sessions of a user, of a tenant or of everybody, up to the given limit. The query selects some of them
+// List prints the sessions of a user, a tenant, both, or everybody, up to the given limit. The query selects some of them
 // by their devices or profiles. List prints each page before it asks for the next one.
 func List(ctx context.Context, r *remote.Remote, c output.Console, user, tenant string, query url.Values, limit int) error {
 	if user = CleanName(user); user != "" {
 		query.Set("user_id", user)
 	}
-	if tenant = CleanName(tenant); tenant != "" {
+	if tenant != "" {
 		query.Set("tenant_id", tenant)
 	}
 	list, table := &output.ListWriter{W: c.Out}, newTable(c.Out, !profileFilter(query).IsZero())
@@ -76,10 +77,10 @@ func List(ctx context.Context, r *remote.Remote, c output.Console, user, tenant 
 	case listed > 0:
 		return nil
 	case user != "":
-		if err := hintAtUser(ctx, r, c, "sessions", user); err != nil {
+		if err := hintAtUser(ctx, r, c, "sessions", target{User: user, Tenant: tenant}); err != nil {
 			return err
 		}
-		guess := checkNearby(ctx, r, c, []string{user}, userSet{loggedOut: true})
+		guess := checkNearby(ctx, r, c, []string{user}, userSet{tenant: tenant, loggedOut: true})
 		if guess != nil { // the empty list is right all the same
 			fmt.Fprintf(c.Err, "holdfast: %v\n", guess)
 		}
@@ -113,7 +114,7 @@ func eachPage(ctx context.Context, r *remote.Remote, c output.Console, query url
 		}
 		listed += len(page.Sessions)
 		if page.Next == "" || listed >= limit {
-			page.say(c, query.Get("user_id"))
+			page.say(c, target{User: query.Get("user_id"), Tenant: query.Get("tenant_id")})
 		}
 		switch {
 		case page.Next == "":

@@ -1,0 +1,92 @@
+package sessionops
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
+	"github.com/holdfastdb/holdfast/cmd/internal/output"
+)
+
+// target says whose sessions a command means. With only a user ID, that's everybody who has it.
+type target struct {
+	User    string
+	Tenant  string // only in this tenant
+	Keyless bool   // only outside the tenants that have their own keys
+}
+
+// logoutBody returns the body of a logout. The tenant must not be in the query: an older node would ignore it and log out everybody.
+func (t target) logoutBody() map[string]any {
+	body := map[string]any{"user_id": t.User}
+	if t.Tenant != "" {
+		body["tenant_id"] = t.Tenant
+	}
+	if t.Keyless {
+		body["tenant_has_key"] = false
+	}
+	return body
+}
+
+func (t target) String() string { return typed(t.User) + inTenant(t.Tenant) }
+
+// inTenant returns the words that limit a statement to a tenant, if there is one.
+func inTenant(tenant string) string {
+	if tenant == "" {
+		return ""
+	}
+	return " in the tenant " + typed(tenant)
+}
+
+// tenantFlag returns the words that limit a command to a tenant, if there is one.
+func tenantFlag(tenant string) string {
+	if tenant == "" {
+		return ""
+	}
+	return " --tenant-id " + typed(tenant)
+}
+
+// everyTenant follows a suggested command that could reach more people than the reader means.
+const everyTenant = ". Without --tenant-id, that logs out the ID in every tenant"
+
+// inTenants returns the words that say where a command has found sessions. It's empty if none had a tenant.
+func inTenants(tenants []string, alsoWithout bool) string {
+	if len(tenants) == 0 {
+		return ""
+	}
+	text := fmt.Sprintf(", in the %s %s", output.Plural(len(tenants), "tenant"), output.Listed(tenants))
+	if alsoWithout {
+		text += " and without a tenant"
+	}
+	return text
+}
+
+// checkTenant is called for a target that has matched nothing. It returns an error if its tenant seems to be mistyped: nothing
+// shows that the tenant exists, and either another has a similar name, or the user is logged in elsewhere.
+func (t target) checkTenant(ctx context.Context, r *remote.Remote) error {
+	if t.Tenant == "" {
+		return nil
+	}
+	tenants, err := tenantsLike(ctx, r, t.Tenant)
+	if rejected, ok := errors.AsType[*remote.Rejection](err); ok && rejected.Status == http.StatusForbidden {
+		return nil // a tenant key, for which the node has already rejected every other tenant
+	}
+	if err != nil || slices.Contains(tenants, t.Tenant) {
+		return err
+	}
+	if known, err := t.hasHistory(ctx, r); err != nil || known {
+		return err
+	}
+	if err := didYouMean(t.Tenant, tenants); err != nil {
+		return err
+	}
+	elsewhere, err := readSessions(ctx, r, url.Values{"user_id": {t.User}}, nil)
+	if err != nil || len(elsewhere) == 0 {
+		return err
+	}
+	return fmt.Errorf(`the tenant %s has no sessions, but %s is logged in elsewhere: check the tenant's spelling in "holdfast sessions list USER"`,
+		typed(t.Tenant), typed(t.User))
+}
