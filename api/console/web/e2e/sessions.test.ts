@@ -1,5 +1,4 @@
 // What support staff do with sessions. The tests share three nodes.
-import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { acceptedBy, arrive, arriveFromCompany, ask, cluster, firefox, first, inChromium, iPhone, logIn, useNodes } from './nodes'
 
@@ -71,6 +70,36 @@ inChromium('sessions on three real nodes', () => {
     await staff.told(`Ended 1 session of ${kim}.`)
     await page.getByText('Logged out everywhere with the key “operator”').waitFor()
     await page.getByRole('heading', { name: kim }).waitFor()
+    await staff.leave()
+  })
+
+  test('“Find” and “Filter” search again, without another step in the browser’s history', async () => {
+    const staff = await arrive('/sessions?q=hana')
+    const { page } = staff
+    const steps = () => page.evaluate(() => history.length)
+    await page.getByText('No live session has this name').waitFor()
+    const before = await steps()
+    await logIn('dev|hana', firefox)
+    await staff.press('Find')
+    await page.getByRole('link', { name: 'dev|hana' }).waitFor()
+    expect(await steps()).toBe(before)
+
+    await staff.open('/sessions?device=Safari+on+iPhone&address=192.0.2.77')
+    await page.getByText('No session matches the filter.').waitFor()
+    await logIn('dev|hana', iPhone, {}, '192.0.2.77')
+    await staff.press('Filter')
+    await page.getByRole('link', { name: 'Safari on iPhone' }).waitFor()
+    await staff.leave()
+  })
+
+  test('an exact address comes first, even from a later page', async () => {
+    for (const body of [{ user_id: 'a1', email: 'Ann@example.com' }, { user_id: 'a2', email: 'joann@example.com' }, { user_id: 'a3', name: 'ann@example.com' }]) {
+      await ask(first, '/api/sessions/create/', { key: cluster.service, body })
+    }
+    const staff = await arrive('/sessions')
+    await staff.page.route(/search=/, (route) => route.continue({ url: route.request().url().replace('limit=200', 'limit=1') }))
+    await staff.open('/sessions?q=ann@example.com')
+    await expect.poll(() => staff.page.getByRole('rowheader').allTextContents()).toEqual(['Ann@example.com (a1)', 'ann@example.com (a3)', 'joann@example.com (a2)'])
     await staff.leave()
   })
 
@@ -192,13 +221,17 @@ inChromium('sessions on three real nodes', () => {
 
     const [workbook] = await Promise.all([page.waitForEvent('download'), staff.press('Export')])
     expect(workbook.suggestedFilename()).toMatch(/^sessions-alice-\d{4}-\d\d-\d\d\.xlsx$/)
-    const [list] = await Promise.all([page.waitForEvent('download'), staff.press('CSV')])
-    expect(readFileSync(await list.path(), 'utf8').trim().split('\r\n')).toHaveLength(121)
+    expect(await staff.exported()).toHaveLength(121)
+    await staff.press('Select all')
+    await page.getByRole('button', { name: 'End 100 sessions' }).waitFor()
+    expect(await staff.exported()).toHaveLength(121)
+    await staff.press('Select none')
     await staff.press('Show older sessions')
     await expect.poll(() => rows.count()).toBe(121)
     await page.getByLabel('Order').selectOption('Device')
     await expect.poll(() => rows.nth(60).innerText()).toContain('Firefox on Linux')
     for (const i of [0, 1]) await page.getByRole('checkbox').nth(i).check()
+    expect(await staff.exported()).toHaveLength(3)
     await staff.press('End 2 sessions')
     await page.getByRole('dialog').getByRole('button', { name: 'End 2 sessions' }).click()
     await staff.told('Ended 2 sessions.')
@@ -254,6 +287,8 @@ inChromium('sessions on three real nodes', () => {
     }
     await staff.press('Select all')
     await says('End 3 sessions', 'End 3 sessions of 3 users?', 'Bob (1, tenant office)', 'Ada (1, tenant shop)')
+    await staff.open('/sessions?q=1') // without tenant keys, the ID is one person
+    await staff.page.getByRole('rowheader', { name: 'Ada (1, tenant shop, tenant office)' }).waitFor()
     await staff.open(`/sessions/${id}`)
     await says('Log out all others', 'may belong to different people: tenant shop, no tenant, tenant office.', 'Bob (1, tenant office)')
 

@@ -1,4 +1,5 @@
 // A member of the staff at a browser of their own, and everything that the browser sends and receives.
+import { readFileSync } from 'node:fs'
 import type { Browser, Page, Request } from 'playwright-core'
 import { expect } from 'vitest'
 import { inspect, openTab, settled } from '../dev/browser.mjs'
@@ -57,6 +58,12 @@ export class Staff {
 
   async press(name: string | RegExp): Promise<void> {
     await this.page.getByRole('button', { name, exact: true }).click()
+  }
+
+  /** Presses "CSV", and returns the lines of the file. */
+  async exported(): Promise<string[]> {
+    const [file] = await Promise.all([this.page.waitForEvent('download'), this.press('CSV')])
+    return readFileSync(await file.path(), 'utf8').trim().split('\r\n')
   }
 
   /** Waits for the message about the result of an action. */

@@ -93,6 +93,7 @@ test('an address keeps which sessions a page lists', () => {
   const selection = { user: 'a&b', device: 'iPhone' }
   expect(selectionOf(new URL(listAddress({ ...selection, label: '' }), 'http://127.0.0.1').searchParams)).toEqual(selection)
   expect(listAddress({})).toBe('/sessions')
+  expect([listAddress({ user: '4', tenant: '' }), listAddress({ tenant: '' })]).toEqual(['/sessions?user=4&tenant=', '/sessions'])
 })
 
 test.each([
@@ -123,6 +124,8 @@ test('no id looks like that of another user', () => {
 
 test.each([
   [[{ tenant_id: 'acme' }], 'u1'],
+  [[{ tenant_id: 'acme', tenant_has_key: true }], 'u1 (tenant acme)'],
+  [[{ tenant_has_key: false }], 'u1 (no tenant key)'],
   [[{ email: 'ada@example.com' }], 'ada@example.com (u1)'],
   [[{ tenant_id: 'globex' }, { name: 'Ada', email: 'ada@example.com', tenant_id: 'acme' }], 'Ada (u1, tenant globex, tenant acme)'],
   [[{ name: 'Bob (u2) （u3）' }], 'Bob [u2] [u3] (u1)'],

@@ -1,7 +1,7 @@
 // The calls of the API for sessions, users and their history.
 import { signal } from '@preact/signals'
 import { call, path, Problem } from '../http'
-import { bareID, findNearest, type Selection } from './sessions-search'
+import { bareID, findNearest, type Person, type Selection } from './sessions-search'
 
 export interface Device {
   ip: string | null
@@ -11,8 +11,17 @@ export interface Device {
   label: string | null
 }
 
+/** What a session, an event, or an entry in the list of people says about its person. */
+export interface Profile {
+  tenant_id?: string | null
+  /** Absent in a cluster without tenant keys, and from a node of release 0.19.0. */
+  tenant_has_key?: boolean
+  email?: string | null
+  name?: string
+}
+
 /** A session as staff see it. */
-export interface Session {
+export interface Session extends Profile {
   id: string
   user_id: string | null
   tenant_id: string | null
@@ -32,8 +41,6 @@ export interface Session {
   /** What forward authentication tells an application. */
   store?: string
   app?: string | null
-  email?: string | null
-  name?: string
   groups?: string[]
 }
 
@@ -58,7 +65,7 @@ export interface UserPage extends ListPage {
   users: { user_id: string; sessions: number; last_login?: string }[]
 }
 
-export interface SessionEvent {
+export interface SessionEvent extends Profile {
   id: string
   type: string
   time: string
@@ -101,8 +108,31 @@ async function change<Answer>(sent: Promise<Answer>): Promise<Answer> {
   }
 }
 
+/** The tenant of a Person who surely has this session or event. Without the node's verdict, that may be only a part of them. */
+export const tenantOf = ({ tenant_id: tenant, tenant_has_key: hasKey }: Profile): string => (hasKey === false ? '' : tenant ?? '')
+
+/** Reports whether the node has said which person a session or event belongs to. */
+export const isMarked = (row: Profile): boolean => row.tenant_has_key !== undefined
+
+/** The person of a session or event, or the whole ID if the node hasn't named one. */
+export const personOf = (user: string, row: Profile): Person => (isMarked(row) ? { user, tenant: tenantOf(row) } : { user })
+
+/** The inverse of personOf. */
+export const profileOf = ({ tenant }: Partial<Person>): Profile => (tenant === undefined ? {} : { tenant_id: tenant, tenant_has_key: tenant !== '' })
+
+const selector = ({ user, tenant }: Partial<Person>) => ({ user_id: user, tenant_id: tenant, tenant_has_key: tenant === '' ? 'false' : undefined })
+
+/** Pages retry after this problem, and a load balancer may then pick another node. */
+const olderNode = () => new Problem('upgrade_pending', 503, 'This node runs an older release, which can’t tell apart people with the same user ID. Finish the upgrade.')
+
+/** A node of release 0.19.0 ignores most selectors, and responds with everybody who has the ID. */
+function rejectOthers({ user, tenant }: Partial<Person>, rows: Profile[]): void {
+  if (user !== undefined && tenant !== undefined && rows.some((row) => row.tenant_id !== tenant && tenantOf(row) !== tenant)) throw olderNode()
+}
+
 export async function listSessions({ user, tenant, ...filter }: Selection, options: PageOptions, signal?: AbortSignal): Promise<SessionPage> {
-  const page = await call<SessionPage>('GET', '/api/sessions/', { query: { user_id: user, tenant_id: tenant, ...filter, ...options, consistency: consistency() }, signal })
+  const page = await call<SessionPage>('GET', '/api/sessions/', { query: { ...selector({ user, tenant }), ...filter, ...options, consistency: consistency() }, signal })
+  rejectOthers({ user, tenant }, page.sessions)
   // During an upgrade, a load balancer may pick a node of release 0.5.0, which ignores these filters and lists everybody.
   const matches = (session: Session) => (['email', 'name'] as const).every((field) => !filter[field] || filter[field].toLowerCase() === session[field]?.toLowerCase())
   return { ...page, sessions: page.sessions.filter(matches) }
@@ -131,25 +161,71 @@ export const listTenants = async (like: string, signal?: AbortSignal) => (await 
 export async function findAlike(kind: 'user' | 'tenant', id: string, signal?: AbortSignal): Promise<string[]> {
   if (kind === 'tenant') return (await listTenants(bareID(id), signal)).filter((other) => other !== id)
   let { users } = await listUsers(id, { whole: true, limit: 20 }, signal)
-  if (users.length === 0 && (await readHistory(id, undefined, { limit: 1 }, signal)).events.length === 0) {
+  if (users.length === 0 && (await readHistory({ user: id }, undefined, { limit: 1 }, signal)).events.length === 0) {
     users = await findNearest(bareID(id), async (prefix) => (await listUsers(prefix, { limit: 5 }, signal)).users)
   }
   return users.map((user) => user.user_id).filter((other) => other !== id)
 }
 
-/** Reads the logins of a user, how they ended, and what was rejected; or those of one session. */
-export const readHistory = (user: string, session: string | undefined, options: PageOptions, signal?: AbortSignal) =>
-  call<HistoryPage>('GET', '/api/history/', { query: { user_id: user, session_id: session, ...options, consistency: consistency() }, signal })
+/** Reads the logins of a person, how they ended, and what was rejected; or those of one session. */
+export async function readHistory(person: Person, session: string | undefined, options: PageOptions, signal?: AbortSignal): Promise<HistoryPage> {
+  const page = await call<HistoryPage>('GET', '/api/history/', { query: { ...selector(person), session_id: session, ...options, consistency: consistency() }, signal })
+  rejectOthers(person, page.events)
+  return page
+}
+
+/** An entry in the list of people, with the number of their live sessions. */
+export type Listed = Profile & { sessions?: number }
+
+/** Lists who has sessions or a history under an ID: nobody in a cluster without tenant keys, and undefined on an older node. */
+export const listPeople = async (user: string, signal?: AbortSignal) =>
+  (await unlessUnknown(call<{ people: Listed[] }>('GET', '/api/people/', { query: { user_id: user, consistency: consistency() }, signal })))?.people
+
+/**
+ * Finds whom an address means, whose tenant may be missing or have no key. The result is never empty, and has several
+ * entries only for an ID without a tenant. An unmarked entry stands for the whole ID.
+ */
+export async function findPeople({ user, tenant }: Person, signal?: AbortSignal): Promise<Listed[]> {
+  const people = await listPeople(user, signal)
+  if (!people) {
+    // An older node doesn't say which tenants have keys. An ID that only one tenant uses is one person either way.
+    const { rows, complete } = await sample({ user }, signal)
+    if (complete && new Set([tenant ?? [], ...rows.map(tenantOf)].flat()).size <= 1) return [{}]
+    if (tenant === undefined) throw olderNode()
+    return [profileOf({ tenant })]
+  }
+  if (tenant === undefined) return people.length > 0 ? people : [{}]
+  const listed = people.find((person) => tenantOf(person) === tenant)
+  if (listed) return [listed]
+  if (tenant === '') return [people.length > 0 ? profileOf({ tenant }) : {}]
+  // Either the tenant has no key, or nothing is known about its user. Only in the first case is there a row.
+  const [row] = (await sample({ user, tenant }, signal)).rows
+  if (!row || row.tenant_has_key) return [profileOf({ tenant })]
+  if (people.length === 0) return [{}]
+  if (!isMarked(row)) throw olderNode()
+  return [profileOf({ tenant: '' })]
+}
+
+/** Reads the newest sessions and events of a person. */
+async function sample(person: Person, signal?: AbortSignal): Promise<{ rows: Profile[]; complete: boolean }> {
+  const [live, past] = await Promise.all([listSessions(person, { limit: 200 }, signal), readHistory(person, undefined, { limit: 200 }, signal)])
+  return { rows: [...live.sessions, ...past.events], complete: !live.next && !past.next }
+}
 
 /** What an id belongs to: a live session, an ended one of a user, or a user or a tenant. */
-export type Found = { session: Session } | { endedOf: string; others: Session[] } | { owner: 'user' | 'tenant' }
+export type Found = { session: Session } | { endedOf: Person; known: Profile[] } | { owner: 'user' | 'tenant' }
 
 /** Finds out what an id belongs to; null if nothing is known. `user` is the user of the session, if the caller knows it. */
 export async function findAny(id: string, user: string | null, signal?: AbortSignal): Promise<Found | null> {
   const session = await unlessUnknown(call<{ session: Session }>('GET', path`/api/sessions/by-id/${id}/`, { query: { consistency: consistency() }, signal }))
   if (session) return session
-  const endedOf = user ?? (await findOwner(id, signal))
-  if (endedOf) return { endedOf, others: (await listSessions({ user: endedOf }, { limit: 20 }, signal)).sessions }
+  const event = user ? (await readHistory({ user }, id, { limit: 1 }, signal)).events[0] : await findEvent(id, signal)
+  if (event?.user_id) {
+    const [listed = {}] = await findPeople({ user: event.user_id, tenant: tenantOf(event) }, signal)
+    const endedOf = personOf(event.user_id, listed)
+    return { endedOf, known: [...(await listSessions(endedOf, { limit: 20 }, signal)).sessions, listed] }
+  }
+  if (user) return { endedOf: { user }, known: [] }
   // Ids of users and tenants often have the same form as those of sessions.
   for (const owner of ['user', 'tenant'] as const) {
     if ((await listSessions({ [owner]: id }, { limit: 1 }, signal)).sessions.length > 0) return { owner }
@@ -157,12 +233,12 @@ export async function findAny(id: string, user: string | null, signal?: AbortSig
   return null
 }
 
-/** Finds the user of an ended session. A node reads only some of its events for one page, so the first pages may be empty. */
-async function findOwner(id: string, signal?: AbortSignal): Promise<string | null | undefined> {
+/** Finds an event of an ended session. A node reads only some of its events for one page, so the first pages may be empty. */
+async function findEvent(id: string, signal?: AbortSignal): Promise<SessionEvent | undefined> {
   let after: string | undefined
   do {
     const page = await unlessUnknown(call<ListPage & { events: SessionEvent[] }>('GET', '/api/events/', { query: { session_id: id, limit: 1, after }, signal }))
-    if (page?.events[0]) return page.events[0].user_id
+    if (page?.events[0]) return page.events[0]
     after = page?.next
   } while (after)
   return undefined
@@ -194,9 +270,16 @@ export interface Ended {
   missing?: string[]
 }
 
-/** Ends all sessions of a user, or all except for one. The response can take 14 seconds, if a node has just failed. */
-export const endSessionsOf = (user: string, keepID?: string) =>
-  change(call<Ended>('POST', '/api/sessions/invalidate-all/', { body: { user_id: user, keep_id: keepID }, timeoutMS: 20_000 }))
+/** Ends all sessions of a person, or all except for one. The response can take 14 seconds, if a node has just failed. */
+export async function endSessionsOf({ user, tenant }: Person, keepID?: string): Promise<Ended> {
+  // A node of release 0.19.0 rejects a selector in the body. It would ignore one in the query, and log everybody out.
+  const body = { user_id: user, keep_id: keepID, ...(tenant === '' ? { tenant_has_key: false } : { tenant_id: tenant }) }
+  try {
+    return await change(call<Ended>('POST', '/api/sessions/invalidate-all/', { body, timeoutMS: 20_000 }))
+  } catch (cause) {
+    throw cause instanceof Problem && cause.status === 400 && /unknown.*tenant_/i.test(cause.message) ? olderNode() : cause
+  }
+}
 
 /** Which sessions "log everyone out" ends. Times are in RFC 3339 format. */
 export interface Everyone {

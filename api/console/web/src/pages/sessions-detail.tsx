@@ -10,11 +10,11 @@ import { Empty, Freshness, Loaded } from '../ui/notes'
 import { Page, Section } from '../ui/page'
 import { Ago } from '../ui/time'
 import { Callout, Copy } from './parts'
-import { findAny, type Session } from './sessions-api'
+import { findAny, personOf, type Profile, type Session } from './sessions-api'
 import { askToEnd, askToEndAll, askToEndOthers } from './sessions-end'
 import { History } from './sessions-events'
 import { deviceName, hasSecondFactor, legible, methodsText, personName, userName } from './sessions-login'
-import { idOfToken, searchAddress } from './sessions-search'
+import { idOfToken, listAddress, searchAddress, type Person } from './sessions-search'
 import { LastUse } from './sessions-table'
 
 /** The page of a session. `id` is from the address. */
@@ -42,7 +42,7 @@ function Known({ id }: { id: string }) {
     if (data && 'owner' in data) go(searchAddress({ kind: data.owner, id }), { replace: true })
   }, [data])
   // It stays the same element, so that its heading keeps the focus.
-  return <Page {...(data === null ? missing(id) : !data || 'owner' in data ? loading(found) : 'session' in data ? live(data.session, found, changes, changed) : ended(id, data.endedOf, data.others))} />
+  return <Page {...(data === null ? missing(id) : !data || 'owner' in data ? loading(found) : 'session' in data ? live(data.session, found, changes, changed) : ended(id, data.endedOf, data.known))} />
 }
 
 const loading = (from: Polled<unknown>): PageProps => ({ title: 'Session', children: <Loaded from={from}>{() => null}</Loaded> })
@@ -52,13 +52,13 @@ function live(session: Session, found: Polled<unknown>, changes: number, changed
   return {
     title: deviceName(session),
     subject: user === null ? undefined : userName(session),
-    lead: user === null ? 'Nobody is logged in to this session.' : <>Session of <a href={searchAddress({ kind: 'user', id: user })}>{userName(session)}</a></>,
+    lead: user === null ? 'Nobody is logged in to this session.' : <>Session of <a href={listAddress(personOf(user, session))}>{userName(session)}</a></>,
     actions: (
       <>
         <Button onClick={changed}>Refresh</Button>
         <Button kind="warning" onClick={() => askToEnd(session, changed)}>{user === null ? 'End this session' : 'Log out this device'}</Button>
         {user !== null && <Button kind="warning" onClick={() => askToEndOthers(session, user, changed)}>Log out all others</Button>}
-        {user !== null && <Button kind="warning" onClick={() => askToEndAll(user, [session], changed)}>Log out everywhere</Button>}
+        {user !== null && <Button kind="warning" onClick={() => askToEndAll(personOf(user, session), [session], changed)}>Log out everywhere</Button>}
       </>
     ),
     children: (
@@ -75,7 +75,7 @@ function live(session: Session, found: Polled<unknown>, changes: number, changed
             <Details of={session} />
             {!session.data_hidden && <Data of={session.data} version={session.version} />}
           </div>
-          {user !== null && <History user={user} session={session.id} changes={changes} />}
+          {user !== null && <History of={{ user }} session={session.id} changes={changes} />}
         </div>
       </>
     ),
@@ -83,11 +83,11 @@ function live(session: Session, found: Polled<unknown>, changes: number, changed
 }
 
 /** The page of a session that is not live. Its history says on which device it was, and why it ended. */
-const ended = (id: string, user: string, others: Session[]): PageProps => ({
+const ended = (id: string, person: Person, known: Profile[]): PageProps => ({
   title: 'This session has ended',
-  subject: personName(user, others),
-  lead: <>It was a session of <a href={searchAddress({ kind: 'user', id: user })}>{personName(user, others)}</a>.</>,
-  children: <History user={user} session={id} changes={0} />,
+  subject: personName(person.user, known),
+  lead: <>It was a session of <a href={listAddress(person)}>{personName(person.user, known)}</a>.</>,
+  children: <History of={{ user: person.user }} session={id} changes={0} />,
 })
 
 /** The page for an id that belongs to nothing that is live or in a history. */

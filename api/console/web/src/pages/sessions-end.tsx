@@ -3,8 +3,9 @@ import { confirm, type Question } from '../ui/confirm'
 import { plural } from '../ui/format'
 import { notify } from '../ui/notes'
 import { Ago } from '../ui/time'
-import { endSession, endSessionsOf, listSessions, type Ended, type Session } from './sessions-api'
+import { endSession, endSessionsOf, findPeople, isMarked, listSessions, personOf, tenantOf, type Ended, type Profile, type Session } from './sessions-api'
 import { chosenName, deviceName, legible, personName, tenantName, userName } from './sessions-login'
+import type { Person } from './sessions-search'
 
 /** Asks, then ends one session. */
 export function askToEnd(session: Session, changed: () => void): void {
@@ -35,7 +36,7 @@ const atOnce = 8
 /** Asks, then ends the chosen sessions. */
 export function askToEndChosen(sessions: Session[], changed: () => void): void {
   const count = plural(sessions.length, 'session')
-  const users = new Set(sessions.map(({ user_id: id, tenant_id: tenant }) => JSON.stringify([id, tenant]))).size
+  const users = new Set(sessions.map((session) => JSON.stringify([session.user_id, tenantOf(session)]))).size
   const first = sessions[0]?.user_id
   const whose = users > 1 ? plural(users, 'user') : first ? personName(first, sessions) : 'an anonymous visitor'
   confirm({
@@ -54,7 +55,7 @@ export function askToEndChosen(sessions: Session[], changed: () => void): void {
   })
 }
 
-/** Asks, then ends all sessions of a user except for one. */
+/** Asks, then ends all sessions of a person except for one. */
 export function askToEndOthers(kept: Session, id: string, changed: () => void): void {
   const user = personName(id, [kept])
   confirm({
@@ -62,36 +63,44 @@ export function askToEndOthers(kept: Session, id: string, changed: () => void): 
     text: <p>{deviceName(kept)} stays logged in. Earlier logins can’t create new sessions.</p>,
     action: 'Log out the others',
     done: changed,
-    ...logout(id, user, kept.id),
+    ...logout(personOf(id, kept), user, kept.id),
   })
 }
 
-/** Asks, then ends all sessions of a user. The `known` ones supply the user's name. */
-export function askToEndAll(id: string, known: Session[], changed: () => void): void {
-  const user = personName(id, known)
+/** Asks, then ends all sessions of a person. The `known` ones supply the name. */
+export function askToEndAll(person: Person, known: Profile[], changed: () => void): void {
+  const user = personName(person.user, known)
   confirm({
     title: `Log out ${user} everywhere?`,
     text: <p>They must log in again on every device. Their earlier logins can’t create new sessions.</p>,
     action: 'Log out everywhere',
     done: changed,
-    ...logout(id, user),
+    ...logout(person, user),
   })
 }
 
-/** Shows which sessions of a user ID will end, and ends them. A node does that in all tenants, where the ID may be somebody else's. */
-function logout(id: string, user: string, keptID?: string): Pick<Question, 'danger' | 'preview' | 'act'> {
+/** Shows which sessions of a person will end, and ends them. Tenants without keys may use the ID for somebody else. */
+function logout(person: Person, user: string, keptID?: string): Pick<Question, 'danger' | 'preview' | 'act'> {
   const noun = keptID ? 'other session' : 'session'
+  const id = person.user
   let shared = false
   return {
     danger: true,
     preview: async () => {
-      const { sessions, next, total = sessions.length } = await listSessions({ user: id }, { limit: 100 })
+      if (person.tenant === undefined) { // the page's data may be old, or from an older node
+        const [first = {}, ...others] = await findPeople(person)
+        if (others.length > 0) throw new Error('Several people have this user ID. Refresh the page.')
+        person = personOf(id, first)
+      }
+      const { sessions, next, total = sessions.length } = await listSessions(person, { limit: 100 })
       const ending = sessions.filter((session) => session.id !== keptID)
       const tenants = [...new Set(sessions.map(tenantName))]
       shared = tenants.length > 1
       return (
         <>
-          {(next || sessions.some(({ tenant_id: tenant }) => tenant)) && <p>This covers the user ID {legible(id)} in every tenant.</p>}
+          {person.tenant
+            ? <p>This covers only the tenant {legible(person.tenant)}.</p>
+            : (next || sessions.some(({ tenant_id: tenant }) => tenant)) && <p>This covers the user ID {legible(id)} in every tenant{person.tenant === '' && ' that has no tenant key'}.</p>}
           {shared && <p><strong>The ID has sessions in several tenants, so it may belong to different people: {tenants.join(', ')}.</strong></p>}
           {ending.length === 0
             ? <p>{user} has no {keptID ? noun : 'live session'}.</p>
@@ -99,13 +108,13 @@ function logout(id: string, user: string, keptID?: string): Pick<Question, 'dang
         </>
       )
     },
-    act: async () => report(shared ? `the user ID ${legible(id)}` : user, await endSessionsOf(id, keptID), noun),
+    act: async () => report(shared ? `the user ID ${legible(id)}` : user, await endSessionsOf(person, keptID), noun),
   }
 }
 
-/** Like userName, which names the tenant only after a name. */
+/** Like userName, which may name the tenant only after a name. */
 const userInTenant = (session: Session): string =>
-  session.tenant_id && !chosenName([session]) ? `${userName(session)} (${tenantName(session)})` : userName(session)
+  session.tenant_id && !isMarked(session) && !chosenName([session]) ? `${userName(session)} (${tenantName(session)})` : userName(session)
 
 /** Says how many sessions ended. A node that has not confirmed it gets a message of its own, which stays. */
 function report(user: string, { revoked, missing = [] }: Ended, noun: string): string {

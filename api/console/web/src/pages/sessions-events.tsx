@@ -1,4 +1,4 @@
-// The history of a user or of one session.
+// The history of a person or of one session.
 import { useEffect } from 'preact/hooks'
 import { usePages } from '../poll'
 import { Badge, Mark } from '../ui/badge'
@@ -10,9 +10,10 @@ import { When } from '../ui/time'
 import { readHistory } from './sessions-api'
 import { toLines, type Line } from './sessions-history'
 import { nameOf, placeOf } from './sessions-login'
+import type { Person } from './sessions-search'
 
 interface HistoryProps {
-  user: string
+  of: Person
   /** Shows the events of this session only. */
   session?: string
   /** The history is read anew when this changes. */
@@ -23,8 +24,8 @@ interface HistoryProps {
 
 const pageLimit = 200
 
-export function History({ user, session, changes, live }: HistoryProps) {
-  const pages = usePages('history', (cursor, signal) => readHistory(user, session, { limit: pageLimit, cursor }, signal))
+export function History({ of: person, session, changes, live }: HistoryProps) {
+  const pages = usePages('history', (cursor, signal) => readHistory(person, session, { limit: pageLimit, cursor }, signal))
   useEffect(() => {
     if (changes === 0) return undefined
     pages.refresh()
@@ -39,8 +40,10 @@ export function History({ user, session, changes, live }: HistoryProps) {
           const lines = toLines(data.flatMap(({ events }) => events))
           return (
             <>
-              {lines.length === 0 && session === undefined && <p>No user with exactly this ID has logged in. Check its spelling and capitalization.</p>}
-              <ol class="history">{lines.map((line, i) => <Entry key={line.id} line={line} user={user} linked={session === undefined} live={live} open={pages.more !== undefined && i === lines.length - 1} />)}</ol>
+              {lines.length === 0 && session === undefined && (
+                <p>No user with exactly this ID has logged in{person.tenant !== undefined && (person.tenant ? ' to this tenant' : ' outside the tenants with keys')}. Check its spelling and capitalization.</p>
+              )}
+              <ol class="history">{lines.map((line, i) => <Entry key={line.id} line={line} user={person.user} linked={session === undefined} live={live} open={pages.more !== undefined && i === lines.length - 1} />)}</ol>
               {pages.more
                 ? <MoreButton onClick={pages.more}>Show earlier events</MoreButton>
                 : <p class="dim history-end-note">Nothing is recorded from before {formatMoment(Date.parse(data.at(-1)?.complete_since ?? ''))}.</p>}

@@ -9,7 +9,7 @@ import { compareNames, formatCount, plural } from '../ui/format'
 import { Empty, Freshness, Loaded, notify, useAction } from '../ui/notes'
 import { Section } from '../ui/page'
 import { Ago } from '../ui/time'
-import { endedHere, findAlike, listSessions, type Session, type SessionPage } from './sessions-api'
+import { endedHere, findAlike, listSessions, profileOf, type Session, type SessionPage } from './sessions-api'
 import { askToEndAll, askToEndChosen } from './sessions-end'
 import { History } from './sessions-events'
 import { askToEndEveryone } from './sessions-everyone'
@@ -31,12 +31,18 @@ const pageLimit = 100
 /** Most users have fewer sessions than this. Their list needs neither a filter nor an order. */
 const shortList = 10
 
-export function SessionList({ of }: { of: Selection }) {
+interface SessionListProps {
+  of: Selection
+  /** Called whenever the list is loaded again. */
+  refreshed?: () => void
+}
+
+export function SessionList({ of, refreshed }: SessionListProps) {
   const pages = usePages(of.email || of.name || of.address || of.device || of.label ? undefined : 'sessions', (cursor, signal) => listSessions(of, { limit: pageLimit, cursor }, signal))
   const [order, setOrder] = useKept<Order>('order', 'began')
   const [chosen, setChosen] = useKept<ReadonlySet<string>>('chosen', new Set())
   const [changes, setChanges] = useState(0)
-  const { user, tenant } = of
+  const { user, tenant, ...filter } = of
   const sessions = (pages.data?.flatMap((page) => page.sessions) ?? []).filter(({ id }) => !endedHere.value.has(id)).sort(orders[order][1])
   const selected = sessions.filter(({ id }) => chosen.has(id))
   // A search reads one page after the other until it finds a session. "Search further back" continues for as many as a list's page has.
@@ -48,6 +54,7 @@ export function SessionList({ of }: { of: Selection }) {
 
   const refresh = () => {
     pages.refresh()
+    refreshed?.()
     setChanges((n) => n + 1)
   }
   // A search through the sessions of all users takes too long to be repeated after each change.
@@ -56,8 +63,9 @@ export function SessionList({ of }: { of: Selection }) {
   // Only live sessions have a name, and the heading should keep it after the last one has ended.
   const known = useRef(sessions)
   if (sessions.length > 0) known.current = sessions
-  const title = user === undefined ? legible(of.email ?? of.name ?? tenant ?? 'Newest logins') : personName(user, known.current)
-  const isLong = user === undefined || Object.keys(of).length > 1 || sessions.length > shortList || pages.more !== undefined
+  const profiles = [...known.current, profileOf(of)]
+  const title = user === undefined ? legible(of.email ?? of.name ?? tenant ?? 'Newest logins') : personName(user, profiles)
+  const isLong = user === undefined || Object.keys(filter).length > 0 || sessions.length > shortList || pages.more !== undefined
   return (
     <>
       <Freshness of={pages} />
@@ -66,7 +74,7 @@ export function SessionList({ of }: { of: Selection }) {
         actions={
           <>
             <Button kind="quiet" onClick={refresh}>Refresh</Button>
-            {user !== undefined && sessions.length > 0 && <Button kind="warning" onClick={() => askToEndAll(user, sessions, changed)}>Log out everywhere</Button>}
+            {user !== undefined && sessions.length > 0 && <Button kind="warning" onClick={() => askToEndAll({ user, tenant }, profiles, changed)}>Log out everywhere</Button>}
             {role.value === 'operator' && Object.keys(of).every((name) => name === 'tenant') && (
               <Button kind="warning" onClick={() => askToEndEveryone(tenant, refresh)}>Log everyone out</Button>
             )}
@@ -83,7 +91,7 @@ export function SessionList({ of }: { of: Selection }) {
                 {sessions.length > 0 && <Tools of={of} sessions={sessions} selected={selected} choose={setChosen} order={isLong ? order : undefined} setOrder={setOrder} changed={changed} />}
               </div>
               {sessions.length > 0 && <SessionTable caption={`Sessions of ${title}`} withUsers={user === undefined} sessions={sessions} chosen={chosen} choose={choose} changed={changed} />}
-              {data[0]?.item_namespaces ? <OwnedItems namespaces={data[0].item_namespaces} /> : sessions.length === 0 && !pages.more && <Nothing of={of} />}
+              {data[0]?.item_namespaces ? <OwnedItems tenant={tenant} namespaces={data[0].item_namespaces} /> : sessions.length === 0 && !pages.more && <Nothing of={of} />}
               {pages.more && (data.at(-1)?.searched_to
                 ? <Button onClick={() => setWanted(searching ? 0 : sessions.length + pageLimit)}>{searching ? 'Stop the search' : 'Search further back'}</Button>
                 : <MoreButton onClick={pages.more}>Show older sessions</MoreButton>)}
@@ -91,7 +99,7 @@ export function SessionList({ of }: { of: Selection }) {
           )}
         </Loaded>
       </Section>
-      {user !== undefined && <History user={user} changes={changes} live={new Set(sessions.map(({ id }) => id))} />}
+      {user !== undefined && <History of={{ user, tenant }} changes={changes} live={new Set(sessions.map(({ id }) => id))} />}
     </>
   )
 }
@@ -120,7 +128,7 @@ function Tools({ of, sessions, selected, choose, order, setOrder, changed }: Too
       )}
       <Button onClick={() => choose(new Set(all ? [] : sessions.map(({ id }) => id)))}>{all ? 'Select none' : 'Select all'}</Button>
       {selected.length > 0 && <Button kind="warning" onClick={() => askToEndChosen(selected, changed)}>End {plural(selected.length, 'session')}</Button>}
-      <Export of={of} selected={selected} />
+      <Export of={of} selected={all ? [] : selected} />
     </div>
   )
 }
@@ -147,11 +155,13 @@ export function Progress({ of: pages, found }: { of: SessionPage[]; found: strin
 }
 
 /** Frameworks such as express-session keep logins in items, which this page can neither list nor end. */
-function OwnedItems({ namespaces }: { namespaces: string[] }) {
+function OwnedItems({ tenant, namespaces }: { tenant?: string; namespaces: string[] }) {
   return (
     <Empty title="This user may have logins that aren’t listed here.">
       <p>They own items in {namespaces.join(', ')}. If an app keeps its logins there, “Log out everywhere” doesn’t end them.</p>
-      <p>An operator can run <code>holdfast sessions revoke-user USER --namespaces NAMESPACE</code>.</p>
+      {tenant === '' // with only this person's ID, the command would log out the others, too
+        ? <p>An operator can delete them with <code>DELETE /api/items/NAMESPACE/?owner=USER</code>.</p>
+        : <p>An operator can run <code>holdfast sessions revoke-user USER{tenant && ' --tenant-id TENANT'} --namespaces NAMESPACE</code>.</p>}
     </Empty>
   )
 }
@@ -160,7 +170,7 @@ function Nothing({ of: { user, tenant, ...filter } }: { of: Selection }) {
   if (Object.keys(filter).length > 0) return <Empty title="No session matches the filter." />
   const id = user ?? tenant
   return (
-    <Empty title={user === undefined ? 'Nobody is logged in.' : 'This user ID has no live session.'}>
+    <Empty title={user === undefined ? 'Nobody is logged in.' : `This ${tenant === undefined ? 'user ID' : 'person'} has no live session.`}>
       {id !== undefined && <Meant kind={user === undefined ? 'tenant' : 'user'} id={id} />}
       {user !== undefined && <p><a href={searchAddress({ kind: 'q', id: user })}>Search names and email addresses, too</a></p>}
     </Empty>
@@ -222,9 +232,9 @@ async function readAll(of: Selection): Promise<Session[]> {
   return sessions
 }
 
-const save = (format: Format, { user, tenant }: Selection, sessions: Session[]) => saveTable(format, `sessions-${user ?? tenant ?? 'newest'}`, [
-  ['user', 'tenant', 'device', 'label', 'address', 'address at login', 'logged in', 'last used', 'ends', 'session', 'browser'],
-  ...sessions.map(({ user_id, tenant_id, device, created_at, last_active_at, expires_at, id }) => [
-    user_id, tenant_id, device.name, device.label, device.ip, device.first_ip, created_at, last_active_at, expires_at, id, device.user_agent,
+const save = (format: Format, { user, tenant }: Selection, sessions: Session[]) => saveTable(format, `sessions-${[user, tenant].filter(Boolean).join('-') || 'newest'}`, [
+  ['user', 'tenant', 'device', 'label', 'address', 'address at login', 'logged in', 'last used', 'ends', 'session', 'browser', 'name', 'email'],
+  ...sessions.map(({ user_id, tenant_id, device, created_at, last_active_at, expires_at, id, name, email }) => [
+    user_id, tenant_id, device.name, device.label, device.ip, device.first_ip, created_at, last_active_at, expires_at, id, device.user_agent, name, email,
   ]),
 ])

@@ -1,5 +1,5 @@
 // How a user has logged in, and with what, in words.
-import type { Device, Session } from './sessions-api'
+import type { Device, Profile, Session } from './sessions-api'
 
 /** The methods of RFC 8176, and what kind of proof each one is: something the user knows, has or is. */
 const methods: Record<string, [name: string, proof?: 'knows' | 'has' | 'is']> = {
@@ -50,26 +50,30 @@ export const legible = (id: string): string =>
  * What a user calls themselves, or undefined. Users choose this text, so it can't imitate the ID that follows it: it has no
  * parentheses, it's too short to push the ID out of sight, and right-to-left letters don't reorder what is around it.
  */
-export function chosenName(sessions: Session[]): string | undefined {
+export function chosenName(sessions: Profile[]): string | undefined {
   const named = sessions.find(({ name, email }) => name || email)
   if (!named) return undefined
   const text = legible(named.name || named.email || '').replace(/^(.{60}).+/su, '$1…').replace(/\p{Ps}/gu, '[').replace(/\p{Pe}/gu, ']')
   return /[\u0590-\u08ff\ufb1d-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}]/u.test(text) ? `\u2068${text}\u2069` : text
 }
 
-export const tenantName = ({ tenant_id: tenant }: Session): string => (tenant ? `tenant ${legible(tenant)}` : 'no tenant')
+export const tenantName = ({ tenant_id: tenant }: Profile): string => (tenant ? `tenant ${legible(tenant)}` : 'no tenant')
 
-/** "usr_1, tenant acme". A tenant's key can give any user any name, so a name means little without the tenant. */
-export function identity(id: string, sessions: Session[]): string {
-  const tenants = new Set(sessions.flatMap(({ tenant_id: tenant }) => (tenant ? [`tenant ${legible(tenant)}`] : [])))
-  return [legible(id), ...tenants].join(', ')
+/** Names the tenants of a person's sessions. */
+function tenantNames(sessions: Profile[]): string[] {
+  const names = new Set(sessions.filter(({ tenant_id: tenant }) => tenant).map(tenantName))
+  return names.size === 0 && sessions.some(({ tenant_has_key: hasKey }) => hasKey === false) ? ['no tenant key'] : [...names]
 }
 
-/** "Ada Lovelace (usr_1, tenant acme)", or only the ID if none of the user's sessions has a name or an address. */
-export function personName(id: string, sessions: Session[]): string {
+/** "usr_1, tenant acme". A tenant's key can give any user any name, so a name means little without the tenant. */
+export const identity = (id: string, sessions: Profile[]): string => [legible(id), ...tenantNames(sessions)].join(', ')
+
+/** "Ada Lovelace (usr_1, tenant acme)". Without a name or an address, it's the ID, and in a cluster with tenant keys also the tenant. */
+export function personName(id: string, sessions: Profile[]): string {
   const name = chosenName(sessions)
   if (name) return `${name} (${identity(id, sessions)})`
-  return /\p{Ps}/u.test(id) ? `ID: ${legible(id)}` : legible(id) // some applications let users choose an ID such as "Ada (usr_1)"
+  const shown = /\p{Ps}/u.test(id) ? `ID: ${legible(id)}` : legible(id) // some applications let users choose an ID such as "Ada (usr_1)"
+  return sessions.some(({ tenant_has_key: hasKey }) => hasKey !== undefined) ? `${shown} (${tenantNames(sessions).join(', ')})` : shown
 }
 
 /** Whom a session belongs to, for texts. */

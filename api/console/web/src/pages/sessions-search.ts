@@ -1,7 +1,16 @@
 // What the text in the search field means, and the addresses of the pages about it. Credentials are recognised here, so that
 // they are never sent.
 
-/** Whose sessions are meant, and on which devices. Without members, all sessions are. */
+/**
+ * A user ID in a tenant that has or had a tenant key. The tenant "" stands for the ID's other sessions, which are one more
+ * person. Without a tenant, the whole ID is meant, as in a cluster without tenant keys.
+ */
+export interface Person {
+  user: string
+  tenant?: string
+}
+
+/** Whose sessions are meant, and on which devices. Without members, all sessions are. `user` and `tenant` name a Person. */
 export type Selection = Partial<Record<'user' | 'tenant' | 'email' | 'name' | 'address' | 'device' | 'label', string>>
 
 export type Search =
@@ -63,10 +72,14 @@ export function searchAddress({ kind, id }: Exclude<Search, { kind: 'credential'
 
 const members = ['user', 'tenant', 'email', 'name', 'address', 'device', 'label'] as const
 
+/** Drops empty members, except for the empty tenant of a person. */
+const withValues = (selection: Partial<Record<keyof Selection, string | null>>): [string, string][] =>
+  Object.entries(selection).flatMap(([name, value]) => (value || (value === '' && name === 'tenant' && selection.user) ? [[name, value]] : []))
+
 /** Reads from an address which sessions its page lists. */
 export const selectionOf = (query: URLSearchParams): Selection =>
-  Object.fromEntries(members.flatMap((name) => (query.get(name) ? [[name, query.get(name)]] : [])))
+  Object.fromEntries(withValues(Object.fromEntries(members.map((name) => [name, query.get(name)]))))
 
 /** The address of the page that lists these sessions. */
 export const listAddress = (selection: Selection): string =>
-  `/sessions?${new URLSearchParams(Object.entries(selection).filter(([, value]) => value))}`.replace(/\?$/, '')
+  `/sessions?${new URLSearchParams(withValues(selection))}`.replace(/\?$/, '')

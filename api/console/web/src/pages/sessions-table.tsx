@@ -3,10 +3,10 @@ import { Badge } from '../ui/badge'
 import { Button } from '../ui/button'
 import { Table, type Column } from '../ui/table'
 import { Ago } from '../ui/time'
-import type { Session } from './sessions-api'
+import { isMarked, personOf, type Profile, type Session } from './sessions-api'
 import { askToEnd } from './sessions-end'
 import { chosenName, deviceName, hasSecondFactor, identity, legible, personName, tenantName, userName } from './sessions-login'
-import { searchAddress } from './sessions-search'
+import { listAddress, searchAddress, type Person } from './sessions-search'
 
 interface SessionTableProps {
   caption: string
@@ -34,8 +34,12 @@ export function SessionTable({ caption, withUsers, sessions, chosen, choose, cha
   }
   const user: Column<Session> = {
     title: 'User',
-    cell: (session) => (session.user_id === null ? <span class="dim">anonymous</span> : <Person id={session.user_id} sessions={[session]} />),
+    cell: (session) => (session.user_id === null
+      ? <span class="dim">anonymous{isMarked(session) && ` (${tenantName(session)})`}</span>
+      : <PersonLink to={personOf(session.user_id, session)} sessions={[session]} />),
   }
+  const tenant: Column<Session> = { title: 'Tenant', cell: ({ tenant_id: id }) => (id ? legible(id) : <span class="dim">none</span>) }
+  const whose = withUsers ? [user] : sessions.some(isMarked) ? [tenant] : []
   const rest: Column<Session>[] = [
     { title: 'Logged in from', cell: ({ device: { first_ip, ip } }) => first_ip ?? ip ?? <span class="dim">unknown</span> },
     { title: 'Last used', cell: (session) => <LastUse of={session} /> },
@@ -50,26 +54,26 @@ export function SessionTable({ caption, withUsers, sessions, chosen, choose, cha
     },
   ]
   return (
-    <div class={withUsers ? 'sessions sessions-users' : 'sessions'}>
-      <Table caption={caption} rows={sessions} rowKey={(session) => session.id} columns={withUsers ? [device, user, ...rest] : [device, ...rest]} />
+    <div class={whose.length > 0 ? 'sessions sessions-users' : 'sessions'}>
+      <Table caption={caption} rows={sessions} rowKey={(session) => session.id} columns={[device, ...whose, ...rest]} />
     </div>
   )
 }
 
-/** A link to a user, with what some of the user's sessions say about them. */
-export function Person({ id, sessions }: { id: string; sessions: Session[] }) {
+/** A link to a person, with what some of their sessions say about them. */
+export function PersonLink({ to, sessions }: { to: Person; sessions: Profile[] }) {
   const name = chosenName(sessions)
   return (
     <div>
-      <a href={searchAddress({ kind: 'user', id })}>{name ?? personName(id, [])}</a>
-      {name && <> <span class="dim profile">({identity(id, sessions)})</span></>}
+      <a href={listAddress(to)}>{name ?? personName(to.user, sessions)}</a>
+      {name && <> <span class="dim profile">({identity(to.user, sessions)})</span></>}
       <Profiles of={sessions} />
     </div>
   )
 }
 
 /** The names and email addresses of a user's sessions, except for the one in the heading. If tenants differ, each has its tenant. */
-export function Profiles({ of: sessions }: { of: Session[] }) {
+export function Profiles({ of: sessions }: { of: Profile[] }) {
   const named = sessions.find(({ name, email }) => name || email)
   const mixed = sessions.some(({ tenant_id: tenant }) => tenant !== named?.tenant_id)
   const lines = sessions.flatMap((session) => [session.name, session.email].flatMap((text) => {

@@ -1,4 +1,4 @@
-// The users and tenants that match the text in the search field.
+// The people and tenants that match the text in the search field, or the user ID in an address.
 import { useEffect, useState } from 'preact/hooks'
 import { usePages, usePoll } from '../poll'
 import { go } from '../router'
@@ -8,43 +8,120 @@ import { Empty, Freshness, Loaded } from '../ui/notes'
 import { Section } from '../ui/page'
 import { Table } from '../ui/table'
 import { Ago } from '../ui/time'
-import { listSessions, listTenants, listUsers, searchSessions, type Session } from './sessions-api'
-import { Meant, Progress } from './sessions-list'
+import {
+  findPeople, listPeople, listSessions, listTenants, listUsers, personOf, searchSessions, tenantOf, type Listed, type Profile,
+} from './sessions-api'
+import { Meant, Progress, SessionList } from './sessions-list'
 import { legible } from './sessions-login'
-import { bareID, listAddress, searchAddress } from './sessions-search'
-import { Person } from './sessions-table'
+import { bareID, listAddress, searchAddress, type Person, type Selection } from './sessions-search'
+import { PersonLink } from './sessions-table'
+
+/** A person who was found. */
+interface Match {
+  person: Person
+  profiles: Profile[]
+  /** The last login that is still live. */
+  at?: string
+  /** The number of live sessions. */
+  live?: number
+}
+
+const listedMatch = (user: string, listed: Listed): Match => ({ person: personOf(user, listed), profiles: [listed], live: listed.sessions })
+
+function People({ of: matches }: { of: Match[] }) {
+  return (
+    <Table
+      caption="Users" rows={matches} rowKey={({ person }) => listAddress(person)}
+      columns={[
+        { title: 'User', kind: 'name', cell: ({ person, profiles }) => <PersonLink to={person} sessions={profiles} /> },
+        {
+          title: matches.some(({ at }) => at) || !matches.some(({ live }) => live) ? 'Last login' : 'Sessions',
+          kind: 'short',
+          cell: ({ at, live }) => (at ? <Ago at={at} /> : <span class="dim">{live ? plural(live, 'live session') : 'no live session'}</span>),
+        },
+      ]}
+    />
+  )
+}
+
+/** Shows the person whom an address names. If several people have its user ID, the reader chooses. */
+export function UserPage({ of }: { of: Selection & Person }) {
+  const found = usePoll((signal) => findPeople(of, signal), 0)
+  return (
+    <Loaded from={found}>
+      {(people) => {
+        const selection = { ...of, tenant: undefined, ...personOf(of.user, people[0] ?? {}) }
+        return people.length === 1 ? <SessionList key={listAddress(selection)} of={selection} refreshed={found.refresh} /> : (
+          <>
+            <Freshness of={found} />
+            <Section title={`${people.length} people have the user ID ${legible(of.user)}`} note="Choose one">
+              <div class="matches"><People of={people.map((listed) => listedMatch(of.user, listed))} /></div>
+            </Section>
+          </>
+        )
+      }}
+    </Loaded>
+  )
+}
 
 /** Looks a text up in the indexes of IDs, which cover all users and tenants however many there are. */
 async function lookUp(text: string, signal: AbortSignal) {
   const id = bareID(text) || text
-  const [own, whole, begun, tenants] = await Promise.all([
+  const [own, whole, begun, tenants, people = []] = await Promise.all([
     listSessions({ user: text }, { limit: 20 }, signal), listUsers(id, { whole: true, limit: 20 }, signal), listUsers(id, { limit: 50 }, signal), listTenants(id, signal),
+    listPeople(text, signal),
   ])
   const exact = own.sessions.length > 0 || own.item_namespaces ? [{ user_id: text, last_login: own.sessions[0]?.created_at }] : []
-  return { users: [...exact, ...whole.users, ...begun.users], sessions: own.sessions, tenants }
+  return { users: [...exact, ...whole.users, ...begun.users], sessions: own.sessions, tenants, people }
 }
+
+/** Only ASCII letters, because some others turn into those of a different address. */
+const lower = (text?: string | null) => text?.replace(/[A-Z]/g, (letter) => letter.toLowerCase())
 
 export function Matches({ text }: { text: string }) {
   const indexed = usePoll((signal) => lookUp(text, signal), 0)
   // Names and addresses have no index, so each page covers only some of the sessions.
   const pages = usePages(undefined, (cursor, signal) => searchSessions(bareID(text) || text, cursor, signal))
-  const users = new Map(indexed.data?.users.map(({ user_id: id, last_login: at }) => [id, { id, at, sessions: [] as Session[] }]))
-  for (const session of [...indexed.data?.sessions ?? [], ...pages.data?.flatMap((page) => page.sessions) ?? []]) {
-    const { user_id: id, created_at: at } = session
-    if (id !== null && !users.has(id)) users.set(id, { id, at, sessions: [] })
-    if (id !== null) users.get(id)?.sessions.push(session)
+  const sessions = [...indexed.data?.sessions ?? [], ...pages.data?.flatMap((page) => page.sessions) ?? []]
+  // An older node doesn't say whose a session is. So an ID's tenants stay apart, unless the cluster has no tenant keys.
+  const tenantByID = new Map(sessions.map((session) => [session.user_id, session.tenant_id]))
+  const shared = sessions.find(({ user_id: id, tenant_id: tenant }) => id !== null && tenantByID.get(id) !== tenant)?.user_id
+  const sharing = usePoll(async (signal) => (shared ? listPeople(shared, signal) : undefined), 0, [shared])
+  const apart = Boolean(shared) && sharing.data?.length !== 0
+
+  const byID = new Map(indexed.data?.users.map(({ user_id: user }) => [user, [] as Match[]]))
+  const add = (match: Match) => {
+    const known = byID.get(match.person.user) ?? []
+    const same = known.find(({ person }) => person.tenant === match.person.tenant)
+    if (same) same.profiles.push(...match.profiles)
+    else byID.set(match.person.user, [...known, match])
   }
+  for (const session of sessions) {
+    const { user_id: user, created_at: at } = session
+    if (user !== null) add({ person: apart ? { user, tenant: tenantOf(session) } : personOf(user, session), profiles: [session], at })
+  }
+  for (const listed of indexed.data?.people ?? []) add(listedMatch(text, listed))
+  for (const { user_id: user, last_login: at } of indexed.data?.users ?? []) {
+    if (byID.get(user)?.length === 0) add({ person: { user }, profiles: [], at })
+  }
+
+  // Anybody can choose an address as their name.
+  const typed = bareID(text) || text
+  const isAddress = /^[^@\s]+@[^@\s]+\.[^@\s]+$/.test(typed)
+  const isExact = ({ person, profiles }: Match) =>
+    [text, typed].includes(person.user) || profiles.some(({ email, name }) => lower(isAddress ? email : name) === lower(typed))
+  const users = [...byID.values()].flat().sort((a, b) => Number(isExact(b)) - Number(isExact(a)))
   const complete = pages.data !== undefined && !pages.more
 
-  // The search runs until it finds a user, and "Search further back" until it finds another.
+  // The search runs until it finds a user, and "Search further back" until it finds another. An address needs an exact match.
   const [wanted, setWanted] = useState(1)
-  const searching = users.size < wanted && !complete
+  const searching = !complete && wanted > 0 && (users.length < wanted || (isAddress && !users.some(isExact)))
   useEffect(() => {
     if (searching) pages.more?.()
   }, [searching, pages.data])
 
   // Only an exact ID that matches nothing else opens at once. Any other match may be somebody else.
-  const only = complete && indexed.data?.tenants.length === 0 && users.size === 1 && users.has(text)
+  const only = complete && indexed.data?.tenants.length === 0 && users.length === 1 && byID.has(text)
   useEffect(() => {
     if (only) go(searchAddress({ kind: 'user', id: text }), { replace: true })
   }, [only])
@@ -57,25 +134,17 @@ export function Matches({ text }: { text: string }) {
           {({ tenants }) => (
             <div class="matches">
               {tenants.map((id) => <p key={id}><a href={searchAddress({ kind: 'tenant', id })}>Sessions of the tenant {legible(id)}</a></p>)}
-              {users.size > 0 && (
-                <Table
-                  caption="Users" rows={[...users.values()]} rowKey={({ id }) => id}
-                  columns={[
-                    { title: 'User', kind: 'name', cell: ({ id, sessions }) => <Person id={id} sessions={sessions} /> },
-                    { title: 'Last login', kind: 'short', cell: ({ at }) => (at ? <Ago at={at} /> : <span class="dim">no live session</span>) },
-                  ]}
-                />
-              )}
+              {users.length > 0 && <People of={users} />}
               <Loaded from={pages}>
-                {(data) => complete ? users.size + tenants.length === 0 && (
+                {(data) => complete ? users.length + tenants.length === 0 && (
                   <Empty title="No live session has this name, email address, or ID.">
                     <p>People who are logged out can be found only by their whole user ID.</p>
                     <Meant kind="user" id={text} />
                   </Empty>
                 ) : (
                   <div class="list-head">
-                    <p role="status"><Progress of={data} found={plural(users.size, 'user')} /></p>
-                    <Button onClick={() => setWanted(searching ? 0 : users.size + 1)}>{searching ? 'Stop the search' : 'Search further back'}</Button>
+                    <p role="status"><Progress of={data} found={plural(users.length, 'user')} /></p>
+                    <Button onClick={() => setWanted(searching ? 0 : users.length + 1)}>{searching ? 'Stop the search' : 'Search further back'}</Button>
                   </div>
                 )}
               </Loaded>

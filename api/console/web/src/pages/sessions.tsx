@@ -1,4 +1,5 @@
 // Finds sessions by user, email address, name, tenant, session ID or token, and lists the newest ones.
+import { Fragment } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { go, place, type PageProps } from '../router'
 import { Button } from '../ui/button'
@@ -6,8 +7,8 @@ import { notify } from '../ui/notes'
 import { Page } from '../ui/page'
 import { SessionDetail } from './sessions-detail'
 import { SessionList } from './sessions-list'
-import { idOfToken, listAddress, parseSearch, searchAddress, selectionOf } from './sessions-search'
-import { Matches } from './sessions-users'
+import { idOfToken, parseSearch, searchAddress, selectionOf } from './sessions-search'
+import { Matches, UserPage } from './sessions-users'
 
 export function Sessions({ rest }: PageProps) {
   return rest ? <SessionDetail key={rest} id={rest} /> : <Search />
@@ -18,15 +19,21 @@ function Search() {
   const selection = selectionOf(query)
   const text = query.get('q') ?? query.get('users') // links from earlier releases have `users`
   const subject = text ?? selection.email ?? selection.name ?? selection.user ?? selection.tenant
+  const { user } = selection
+  // Each navigation makes a new query, so as a key, it also repeats a search whose address hasn't changed.
   return (
     <div class="sessions-page">
       <Page title="Sessions" subject={subject} lead="Find out where someone is logged in, and log them out.">
         <SearchForm text={subject ?? ''} />
-        {text ? <Matches key={text} text={text} /> : <SessionList key={listAddress(selection)} of={selection} />}
+        <Fragment key={query}>
+          {text ? <Matches text={text} /> : user ? <UserPage of={{ ...selection, user }} /> : <SessionList of={selection} />}
+        </Fragment>
       </Page>
     </div>
   )
 }
+
+const isShown = (address: string): boolean => address === location.pathname + location.search
 
 /**
  * The search field. It has no name and no history, so that the browser neither sends nor stores a pasted token. As soon as
@@ -58,13 +65,14 @@ function SearchForm({ text }: { text: string }) {
     event.preventDefault()
     const search = parseSearch(field.current?.value ?? '')
     if (!search) {
-      go('/sessions')
+      go('/sessions', { replace: isShown('/sessions') })
     } else if (search.kind === 'credential') {
       clear()
       setAdvice(search.advice)
       field.current?.focus()
     } else {
-      go(searchAddress(search))
+      // The search for a whole ID has turned into that user's page.
+      go(searchAddress(search), { replace: isShown(searchAddress(search)) || isShown(searchAddress({ ...search, kind: 'user' })) })
     }
   }
 
