@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -266,15 +267,28 @@ func deviceFilter(c *request.Call) (func(*session.Device) bool, error) {
 	isProgram := func(agent string) bool {
 		matches, known := programs[agent]
 		if !known {
-			matches = spelling.Contains(agent, program) || spelling.Contains(device.Name(agent), program)
+			matches = spelling.Contains(agent, program) || spelling.Contains(device.Name(agent), program) ||
+				spelling.Contains(shownName(agent), program)
 			programs[agent] = matches
 		}
 		return matches
 	}
 	return func(d *session.Device) bool {
-		return (address == "" || isFrom(d.IP) || isFrom(d.FirstIP)) && spelling.Contains(d.Label, label) && (program == "" || isProgram(d.UserAgent))
+		return (address == "" || isFrom(d.IP) || isFrom(d.FirstIP)) && spelling.Contains(d.Label, label) &&
+			(spelling.Contains(d.Label, program) || isProgram(d.UserAgent))
 	}, nil
 }
+
+// shownName returns what the console calls a device that has no label. See nameOf in its sessions-login.ts.
+func shownName(agent string) string {
+	name := cmp.Or(device.Name(agent), "Unknown device")
+	if browser, ok := strings.CutSuffix(name, "iOS"); ok {
+		return browser + cmp.Or(appleModel.FindString(agent), "iOS")
+	}
+	return name
+}
+
+var appleModel = regexp.MustCompile("iPhone|iPad")
 
 // addressFilter returns a function that reports whether an IP address is the wanted one, is in the wanted network, or
 // begins with the wanted text.

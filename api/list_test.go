@@ -14,9 +14,11 @@ import (
 func TestList_FiltersByDevice(t *testing.T) {
 	n := NewNode(t, nil)
 	for _, one := range []struct{ body, ip, agent string }{
-		{`{"user_id":"ada","tenant_id":"t1"}`, "192.0.2.1", "Mozilla/5.0 (iPhone; CPU iPhone OS 17_0 like Mac OS X) Version/17.0 Mobile Safari/604.1"},
+		{`{"user_id":"ada","tenant_id":"t1"}`, "192.0.2.1", "Mozilla/5.0 (iPhone; CPU iPhone OS 17_0 like Mac OS X) Version/17.0 Mobile/15E148 Safari/604.1"},
 		{`{"user_id":"bob","tenant_id":"t1"}`, "192.0.2.10", "curl/8.5.0"},
 		{`{"user_id":"eve"}`, "2001:db8::1", "Mozilla/5.0 (X11; Linux x86_64; rv:120.0) Gecko/20100101 Firefox/120.0"},
+		{`{"user_id":"ida"}`, "198.51.100.1", "Mozilla/5.0 (iPad; CPU OS 17_6 like Mac OS X) Version/17.6 Mobile/15E148 Safari/604.1"},
+		{`{"user_id":"kim"}`, "198.51.100.2", ""},
 	} {
 		tok, id := n.Login(one.body, "Holdfast-Client-IP: "+one.ip, "Holdfast-Client-User-Agent: "+one.agent)
 		if strings.Contains(one.agent, "iPhone") {
@@ -24,13 +26,18 @@ func TestList_FiltersByDevice(t *testing.T) {
 		}
 	}
 	for query, want := range map[string][]string{
-		"":                               {"ada", "bob", "eve"},
+		"":                               {"ada", "bob", "eve", "ida", "kim"},
 		"?address=192.0.2.1":             {"ada"},
 		"?address=192.0.2.":              {"ada", "bob"},
 		"?address=192.0.2.8/29":          {"bob"},
 		"?address=2001:DB8:":             {"eve"},
 		"?address=2001:db8::":            {"eve"},
 		"?device=firefox+on+linux":       {"eve"},
+		"?device=Safari+on+iPhone":       {"ada"},
+		"?device=Safari+on+iPad":         {"ida"},
+		"?device=Safari+on+iOS":          {"ada", "ida"},
+		"?device=Ada%27s+Phone":          {"ada"},
+		"?device=Unknown+device":         {"kim"},
 		"?device=CURL":                   {"bob"},
 		"?device=mozilla&address=192.0.": {"ada"},
 		"?label=phone":                   {"ada"},

@@ -913,7 +913,7 @@ paths:
         - {name: name, in: query, schema: {type: string, minLength: 1}, description: "The session's whole login `name`, ignoring the case of ASCII letters."}
         - {name: search, in: query, schema: {type: string, minLength: 1}, description: "A part of `user_id`, `email`, or `name`, ignoring case, accents, and spaces. Nodes up to release 0.7.0 ignore it, and send no `searched_to`."}
         - {name: address, in: query, schema: {type: string}, description: "An IP address, a network such as `192.0.2.0/24`, or the beginning of an address: of the session's last client, or of its first."}
-        - {name: device, in: query, schema: {type: string}, description: "A part of `device.name` or `device.user_agent`, ignoring case."}
+        - {name: device, in: query, schema: {type: string}, description: "A part of `device.name`, `device.user_agent`, `device.label`, or the name in the console, such as `Safari on iPhone`, ignoring case."}
         - {name: label, in: query, schema: {type: string}, description: "A part of `device.label`, ignoring case."}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 200, default: 50}, description: "The page size."}
         - {name: cursor, in: query, schema: {type: string}, description: "The `next` field of the previous page."}
@@ -1023,7 +1023,7 @@ paths:
         - {name: name, in: query, schema: {type: string, minLength: 1}, description: "The session's whole login `name`, ignoring the case of ASCII letters."}
         - {name: search, in: query, schema: {type: string, minLength: 1}, description: "A part of `user_id`, `email`, or `name`, ignoring case, accents, and spaces."}
         - {name: address, in: query, schema: {type: string}, description: "An IP address, a network such as `192.0.2.0/24`, or the beginning of an address: of the session's last client, or of its first."}
-        - {name: device, in: query, schema: {type: string}, description: "A part of `device.name` or `device.user_agent`, ignoring case."}
+        - {name: device, in: query, schema: {type: string}, description: "A part of `device.name`, `device.user_agent`, `device.label`, or the name in the console, such as `Safari on iPhone`, ignoring case."}
         - {name: label, in: query, schema: {type: string}, description: "A part of `device.label`, ignoring case."}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 200, default: 50}, description: "The page size."}
         - {name: cursor, in: query, schema: {type: string}, description: "The `next` field of the previous page."}
@@ -3749,6 +3749,7 @@ components:
         time: {type: string, format: date-time, description: "Time of the event. Like `type`, it is missing if the event is no longer kept."}
         session_id: {type: string, format: uuid, description: "The session's ID."}
         user_id: {type: string, description: "The user's ID."}
+        tenant_id: {type: [string, "null"], description: "The session's tenant, or null if it has none or the event is no longer kept."}
         failed_at: {type: string, format: date-time, description: "When the event moved to the failed list."}
         attempts: {type: integer, minimum: 1, description: "The number of delivery attempts."}
         problem: {type: string, description: Reason of the last failure.}

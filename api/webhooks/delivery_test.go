@@ -79,7 +79,8 @@ func TestDelivery_FailingEventBlocksUserForOneDay(t *testing.T) {
 			}
 		}
 		failed, err := n.Failed(t.Context(), w.ID)
-		if err != nil || len(failed) != 1 || failed[0].EventID != reject || failed[0].UserID != "ann" || failed[0].Attempts != attempts || attempts < 15 {
+		if err != nil || len(failed) != 1 || failed[0].EventID != reject || failed[0].UserID != "ann" || *failed[0].TenantID != "acme" ||
+			failed[0].Attempts != attempts || attempts < 15 {
 			t.Fatalf("after %d attempts: %+v, %v", attempts, failed, err)
 		}
 		if s := c.get(n, w.ID).Status; s.State != StateOK || s.FailedEvents != 1 || s.WaitingUsers != 0 {

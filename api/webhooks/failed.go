@@ -11,15 +11,16 @@ import (
 
 // FailedEvent is an event that was given up. Without a Type, the event was deleted.
 type FailedEvent struct {
-	EventID     string `json:"event_id"`
-	Type        string `json:"type,omitempty"`
-	Time        string `json:"time,omitempty"`
-	SessionID   string `json:"session_id,omitempty"`
-	UserID      string `json:"user_id,omitempty"`
-	FailedAt    string `json:"failed_at"`
-	Attempts    int    `json:"attempts"`
-	Problem     string `json:"problem"`
-	Redelivered bool   `json:"redelivery_requested"`
+	EventID     string  `json:"event_id"`
+	Type        string  `json:"type,omitempty"`
+	Time        string  `json:"time,omitempty"`
+	SessionID   string  `json:"session_id,omitempty"`
+	UserID      string  `json:"user_id,omitempty"`
+	TenantID    *string `json:"tenant_id"`
+	FailedAt    string  `json:"failed_at"`
+	Attempts    int     `json:"attempts"`
+	Problem     string  `json:"problem"`
+	Redelivered bool    `json:"redelivery_requested"`
 }
 
 // Failed returns the dead-letter list of a webhook, the oldest event first.
@@ -40,6 +41,9 @@ func (e *Engine) Failed(ctx context.Context, id string) ([]FailedEvent, error) {
 		}
 		if known != nil {
 			all[i].Type, all[i].Time, all[i].SessionID, all[i].UserID = typeOf(known), known.Time.String(), known.SessionID.String(), known.UserID
+			if known.TenantID != "" {
+				all[i].TenantID = &known.TenantID
+			}
 		}
 	}
 	return all, nil

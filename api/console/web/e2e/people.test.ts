@@ -89,6 +89,18 @@ inChromium('people who share a user ID', () => {
     await staff.leave()
   })
 
+  test('a webhook’s failed event links to its person', async () => {
+    const { id } = await ask<{ id: string }>(first, '/cluster/webhooks/', { body: { url: `${first.address}/hook`, tenant_id: 'unused' } })
+    const staff = await arrive('/sessions')
+    const event = { type: 'session.created', user_id: 'ann', failed_at: new Date().toISOString(), attempts: 20, problem: 'status 500' }
+    const events = ['shop', null, undefined].map((tenant, i) => ({ ...event, event_id: `${i}-0`, tenant_id: tenant }))
+    await staff.page.route('**/failed/', (route) => route.fulfill({ json: { events } })) // a node gives up only after a day
+    await staff.open(`/webhooks/${id}`)
+    const addresses = () => staff.page.getByRole('link', { name: 'ann' }).evaluateAll((links) => links.map((link) => link.getAttribute('href')).sort())
+    await expect.poll(addresses).toEqual(['/sessions?user=ann', '/sessions?user=ann&tenant=', '/sessions?user=ann&tenant=shop'])
+    await staff.leave()
+  })
+
   /** Responds as a node of release 0.19.0 does. */
   async function asOlderNode(route: Route) {
     const url = new URL(route.request().url())

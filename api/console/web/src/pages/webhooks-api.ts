@@ -32,6 +32,8 @@ export interface FailedEvent {
   time?: string
   session_id?: string
   user_id?: string
+  /** Absent from a node of release 0.19.0. */
+  tenant_id?: string | null
   failed_at: string
   attempts: number
   problem: string

@@ -13,7 +13,7 @@ import { Facts, Page, Section } from '../ui/page'
 import { Table } from '../ui/table'
 import { Ago } from '../ui/time'
 import { Callout, Commands, Copy } from './parts'
-import { searchAddress } from './sessions-search'
+import { listAddress } from './sessions-search'
 import { enableWebhook, getWebhook, listFailedEvents, listWebhooks, redeliver, rotateSecret, testWebhook, type FailedEvent, type Webhook } from './webhooks-api'
 import { canResend, canResendAny, describeProblem, describeRedelivery, describeSwitch } from './webhooks-state'
 
@@ -159,7 +159,11 @@ function FailedEvents({ of: events, webhook, sendAgain }: { of: FailedEvent[]; w
       caption="Given-up events" rows={[...events].reverse()} rowKey={({ event_id: id }) => id}
       columns={[
         { title: 'Event', kind: 'name', cell: ({ type = 'No longer kept' }) => type },
-        { title: 'User', cell: ({ user_id: user, session_id: session }) => (user ? <a href={searchAddress({ kind: 'user', id: user })}>{user}</a> : session ?? <span class="dim">–</span>) },
+        {
+          title: 'User',
+          cell: ({ user_id: user, tenant_id: tenant, session_id: session }) =>
+            (user ? <a href={listAddress({ user, tenant: tenant === null ? '' : tenant })}>{user}</a> : session ?? <span class="dim">–</span>),
+        },
         { title: 'Problem', cell: ({ problem, attempts }) => <>{sentence(problem)} <small class="dim">{plural(attempts, 'attempt')}</small></> },
         { title: 'Given up', kind: 'short', cell: ({ failed_at: at }) => <Ago at={at} /> },
         { title: 'Actions', kind: 'actions', cell: action },
