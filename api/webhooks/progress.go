@@ -31,10 +31,10 @@ func (w *worker) load(ctx context.Context) error {
 		return err
 	}
 	w.stored, w.revision = stored, revision
-	if w.stored.Cluster != w.hook.Cluster {
-		// There is no progress yet, or it came with an archive from another cluster.
+	if !w.stored.continues(w.hook) {
+		// There is no progress yet, or it is from before a restore or a recovery.
 		w.stored, w.changed = progress{Position: w.hook.Start, Current: w.hook.CreatedAt}, true
-		if err := documents.Delete(ctx, w.documents, failedPrefix+w.id); err != nil { // the events in it are those of another cluster
+		if err := documents.Delete(ctx, w.documents, failedPrefix+w.id); err != nil {
 			return err
 		}
 	}

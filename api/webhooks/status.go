@@ -51,7 +51,7 @@ func (e *Engine) status(ctx context.Context, id string, hook *record) (*Status, 
 		s.State = StateDisabled
 		return s, nil
 	}
-	if p.Cluster != hook.Cluster { // no worker has stored its progress yet
+	if !p.continues(hook) { // no worker has stored its progress yet
 		p = progress{Position: hook.Start}
 	}
 	s.WaitingUsers, s.OldestWaiting = len(p.Waiting), optionalTime(p.Oldest)

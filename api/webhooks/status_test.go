@@ -125,3 +125,21 @@ func TestTest_GivesReceiverItsFullTime(t *testing.T) {
 		}
 	})
 }
+
+// The leader may not have removed the progress of a deleted webhook yet when a restore brings the webhook back.
+func TestUpdate_RestoredWebhookIgnoresLeftoverProgress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &receiver{}
+		c := newCluster(t, map[string]*receiver{"shop": r})
+		n := c.node(true)
+		w := c.hook(n, "shop")
+		sleep(2 * time.Second)
+		must.Get(n.change(t.Context(), w.ID, func(hook *record) error { hook.Enabled, hook.Cluster = false, 0; return nil }))(t)
+		sleep(2 * time.Second)
+		c.log.add(session.EventCreated, "ann")
+		must.Get(n.Update(t.Context(), w.ID, Settings{Enabled: new(true)}))(t)
+		next := c.log.add(session.EventCreated, "ann")
+		sleep(2 * time.Second)
+		equal(t, "ann", r.ids("ann"), []string{next})
+	})
+}

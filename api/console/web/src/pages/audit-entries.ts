@@ -69,7 +69,7 @@ const actions: Record<string, string> = {
   'webhook.delete': 'Deleted a webhook',
   'webhook.test': 'Tested a webhook',
   'webhook.rotate_secret': 'Rotated a webhook secret',
-  'webhook.redeliver': 'Redelivered failed events',
+  'webhook.redeliver': 'Asked to resend webhook events',
   'key.create': 'Added a key',
   'key.change': 'Changed a key',
   'key.revoke': 'Removed a key',
