@@ -63,6 +63,7 @@ inChromium('people who share a user ID', () => {
       await staff.open(`/sessions?${query}`)
       const links = () => page.getByRole('table', { name: 'Users' }).getByRole('link').evaluateAll((all) => all.map((link) => `${link.textContent} ${link.getAttribute('href')}`).sort())
       await expect.poll(links).toEqual(['dee /sessions?user=5&tenant=lists', 'max /sessions?user=5&tenant=', 'zoe /sessions?user=5&tenant=shop'])
+      expect(await page.getByRole('table').innerText()).not.toContain('· no tenant')
     }
     await staff.inspect()
     for (const [query, name] of [
@@ -85,7 +86,7 @@ inChromium('people who share a user ID', () => {
     await staff.page.getByText('revoke-user USER --tenant-id TENANT --namespaces').waitFor()
     await staff.open('/sessions?user=7&tenant=lists')
     await staff.page.getByText('1 live session').waitFor()
-    expect(await staff.page.getByText('They own items').count()).toBe(0)
+    expect(await staff.page.getByText('items in').count()).toBe(0)
     await staff.leave()
   })
 

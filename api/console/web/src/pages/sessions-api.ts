@@ -277,7 +277,9 @@ export async function endSessionsOf({ user, tenant }: Person, keepID?: string): 
   try {
     return await change(call<Ended>('POST', '/api/sessions/invalidate-all/', { body, timeoutMS: 20_000 }))
   } catch (cause) {
-    throw cause instanceof Problem && cause.status === 400 && /unknown.*tenant_/i.test(cause.message) ? olderNode() : cause
+    if (!(cause instanceof Problem) || tenant === undefined) throw cause
+    if (cause.code === 'upgrade_pending') cause.message += ' For that, run holdfast sessions revoke-user USER.'
+    throw cause.status === 400 && /unknown.*tenant_/i.test(cause.message) ? olderNode() : cause
   }
 }
 

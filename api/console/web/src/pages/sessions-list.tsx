@@ -158,7 +158,8 @@ export function Progress({ of: pages, found }: { of: SessionPage[]; found: strin
 function OwnedItems({ tenant, namespaces }: { tenant?: string; namespaces: string[] }) {
   return (
     <Empty title="This user may have logins that aren’t listed here.">
-      <p>They own items in {namespaces.join(', ')}. If an app keeps its logins there, “Log out everywhere” doesn’t end them.</p>
+      <p>{tenant === undefined ? 'They own' : 'Their user ID owns'} items in {namespaces.join(', ')}. If an app keeps its logins there, “Log out everywhere” doesn’t end them.</p>
+      {tenant !== undefined && <p>Items have no tenant, so in a namespace that another app uses, they may be somebody else’s.</p>}
       {tenant === '' // with only this person's ID, the command would log out the others, too
         ? <p>An operator can delete them with <code>DELETE /api/items/NAMESPACE/?owner=USER</code>.</p>
         : <p>An operator can run <code>holdfast sessions revoke-user USER{tenant && ' --tenant-id TENANT'} --namespaces NAMESPACE</code>.</p>}

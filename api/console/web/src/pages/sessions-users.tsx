@@ -9,7 +9,7 @@ import { Section } from '../ui/page'
 import { Table } from '../ui/table'
 import { Ago } from '../ui/time'
 import {
-  findPeople, listPeople, listSessions, listTenants, listUsers, personOf, searchSessions, tenantOf, type Listed, type Profile,
+  findPeople, listPeople, listSessions, listTenants, listUsers, personOf, profileOf, searchSessions, tenantOf, type Listed, type Profile,
 } from './sessions-api'
 import { Meant, Progress, SessionList } from './sessions-list'
 import { legible } from './sessions-login'
@@ -98,9 +98,12 @@ export function Matches({ text }: { text: string }) {
   }
   for (const session of sessions) {
     const { user_id: user, created_at: at } = session
-    if (user !== null) add({ person: apart ? { user, tenant: tenantOf(session) } : personOf(user, session), profiles: [session], at })
+    const profile = apart ? { ...profileOf({ tenant: tenantOf(session) }), ...session } : session
+    if (user !== null) add({ person: personOf(user, profile), profiles: [profile], at })
   }
-  for (const listed of indexed.data?.people ?? []) add(listedMatch(text, listed))
+  for (const listed of indexed.data?.people ?? []) {
+    if (!byID.get(text)?.some(({ person }) => person.tenant === tenantOf(listed))) add(listedMatch(text, listed))
+  }
   for (const { user_id: user, last_login: at } of indexed.data?.users ?? []) {
     if (byID.get(user)?.length === 0) add({ person: { user }, profiles: [], at })
   }
