@@ -146,6 +146,9 @@ export async function listSessions<Data extends object>(
 }
 
 export async function revokeAll(scope: Scope, body: object, { wait, ...options }: RevokeAllOptions): Promise<Revoked> {
+  if (Object.keys(options).some((name) => /tenant/i.test(name))) {
+    throw new HoldfastError({ code: "invalid_request", detail: "revokeAll takes no tenant: use a client with the tenant's key" });
+  }
   const answer = await scope.write("POST", withQuery("/api/sessions/invalidate-all/", { wait }), options, body);
   const revoked = answer.json<Revoked>();
   if (!wait) {

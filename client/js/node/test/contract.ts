@@ -325,6 +325,11 @@ export function contract(open: () => Promise<Subject>): void {
       expect(dead).toEqual({ active: false });
     });
 
+    test("revokeAll rejects a tenant instead of ignoring it", async () => {
+      const options: object = { tenantId: "acme" };
+      await expect(holdfast.user("ada").revokeAll(options)).rejects.toMatchObject({ code: "invalid_request" });
+    });
+
     test.for([undefined, null, ""])("reaches nothing with %j in place of a user, an owner, or a token", async (missing) => {
       const { id } = await logIn();
       const items = holdfast.items("missing");
