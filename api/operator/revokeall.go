@@ -229,5 +229,3 @@ func limitingTime(into *session.Time) func(string, json.RawMessage) error {
 		return nil
 	}
 }
-
-var limiting = request.Limiting[string]

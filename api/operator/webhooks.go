@@ -113,7 +113,7 @@ func webhookSettings(c *request.Call) (s webhooks.Settings, err error) {
 			if request.IsNull(value) { // the events of all tenants
 				return nil
 			}
-			return limiting(s.TenantID)(name, value)
+			return request.Limiting(s.TenantID)(name, value)
 		},
 	})
 	return s, err

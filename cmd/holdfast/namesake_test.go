@@ -94,8 +94,9 @@ func TestSessions_TellNamesakesApart(t *testing.T) {
 func TestRevokeUser_AcceptsATenantWithOnlyAHistory(t *testing.T) {
 	t.Parallel()
 	n := startLoneNode(t)
-	n.logIn(n.Cluster.Service, `{"user_id":"4","tenant_id":"a"}`)
+	n.logIn(n.Cluster.Service, `{"user_id":"4","tenant_id":"a","name":"dee"}`)
 	n.logIn(n.Cluster.Service, `{"user_id":"4","tenant_id":"b"}`)
+	n.says(exitFailed, strings.Fields("sessions revoke-user --name dee"), "also has sessions in another tenant")
 	n.says(exitDone, strings.Fields("sessions revoke-user 4 --tenant-id a"), "revoked 1 ")
 	n.says(exitDone, strings.Fields("sessions revoke-user 4 --tenant-id a"), "revoked 0 ")
 	if said := n.says(exitDone, strings.Fields("sessions history 4")); strings.Contains(said, "TENANT") {
@@ -113,9 +114,10 @@ func TestSessions_KeepTheTenantDuringAnUpgrade(t *testing.T) {
 		rejection, sent, says string
 	}{
 		{"revoke-user 4 --tenant-id lists", 400, exitFailed, old, `{"tenant_id":"lists","user_id":"4"}`, "finish the upgrade"},
-		{"revoke-user --email dee@x", 400, exitFailed, old, `{"tenant_has_key":false,"user_id":"4"}`, "finish the upgrade"},
+		{"revoke-user --email dee@x", 400, exitFailed, old, "", "also has sessions in another tenant"},
+		{"revoke-user --email dee@x --tenant-id lists", 400, exitFailed, old, `{"tenant_id":"lists","user_id":"4"}`, "finish the upgrade"},
 		{"revoke-user --email eve@x", 400, exitDone, old, `{"user_id":"5"}`, "revoked 1"},
-		{"revoke-user --email dee@x,eve@x", 503, exitFailed, pending, `{"tenant_has_key":false,"user_id":"4"}{"user_id":"5"}`, "4 wasn't logged out"},
+		{"revoke-user --email dee@x,eve@x --tenant-id lists", 503, exitFailed, pending, `{"tenant_id":"lists","user_id":"4"}{"user_id":"5"}`, "lists wasn't logged out"},
 		{"history 4 --tenant-id shop -o json", 0, exitDone, "", "", `"shop"`},
 	} {
 		sent := ""

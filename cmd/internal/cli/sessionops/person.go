@@ -21,7 +21,8 @@ import (
 // ProfileFilter holds the values of --email and --name.
 type ProfileFilter = session.ProfileFilter
 
-// person is a user ID in a tenant that has its own key, or in all other tenants, with what its sessions say.
+// person is a user ID in a tenant that has its own key, or in all other tenants, with what its sessions say. Without tenant keys,
+// nothing says whether an ID is the same person in two tenants, so each tenant counts as a person.
 type person struct {
 	UserID   string   `json:"user_id"`
 	TenantID string   `json:"tenant_id,omitempty"` // empty if the sessions have several
@@ -40,7 +41,7 @@ func (p *person) target() target {
 	switch {
 	case p.hasKey != nil && *p.hasKey:
 		return target{User: p.UserID, Tenant: p.TenantID}
-	case p.hasKey != nil, len(p.tenants) > 1: // an older node doesn't say which tenants have keys, and rejects this
+	case p.hasKey != nil:
 		return target{User: p.UserID, Keyless: true}
 	}
 	return target{User: p.UserID}
@@ -127,31 +128,34 @@ func findPerson(ctx context.Context, r *remote.Remote, c output.Console, filter 
 	if len(people) > 1 {
 		writePeople(c.Err, people)
 		limit := tenantFlag(tenant) + `" with the user ID`
-		if tenant == "" && people[0].hasKey != nil {
+		if tenant == "" && (people[0].hasKey != nil || people[0].UserID == people[1].UserID) {
 			limit = ` --tenant-id TENANT" with the user ID and the tenant` + everyTenant
 		}
 		return nil, doubt(`%s matches %d people: pick the right one, and run "holdfast sessions revoke-user USER%s`,
 			wanted, len(people), limit)
 	}
-	return withAllSessions(ctx, r, people[0])
-}
 
-// withAllSessions describes a person by all of their sessions, including those that a search hasn't matched.
-func withAllSessions(ctx context.Context, r *remote.Remote, match *person) (*person, error) {
-	sessions, err := readSessions(ctx, r, url.Values{"user_id": {match.UserID}}, nil)
+	// The search has found only the sessions that have the address or the name.
+	sessions, err := readSessions(ctx, r, url.Values{"user_id": {people[0].UserID}}, nil)
 	if err != nil {
 		return nil, err
 	}
-	whole := &person{UserID: match.UserID, TenantID: match.TenantID, tenants: match.tenants, hasKey: match.hasKey}
-	for _, s := range sessions {
-		if match.hasKey == nil || s.keyedTenant() == match.target().Tenant {
-			whole.add(&s)
-		}
+	match, namesakes := people[0], peopleOf(sessions)
+	isMatch := func(p *person) bool { return p.sessions[0].personsTenant() == match.sessions[0].personsTenant() }
+	isShared := slices.ContainsFunc(namesakes, func(p *person) bool { return !isMatch(p) })
+	if i := slices.IndexFunc(namesakes, isMatch); i >= 0 { // otherwise the sessions have just ended
+		match = namesakes[i]
 	}
-	if whole.Sessions == 0 { // they have just ended
-		return match, nil
+	switch {
+	case match.hasKey != nil || !isShared:
+	case tenant != "":
+		match.hasKey = new(true) // limits the logout to that tenant
+	default:
+		writePeople(c.Err, namesakes)
+		return nil, doubt("the user ID that %s matches also has sessions in another tenant, where it may be somebody else: "+
+			`to log it out in all tenants, run "holdfast sessions revoke-user USER" with that ID; for one tenant, add --tenant-id`, wanted)
 	}
-	return whole, nil
+	return match, nil
 }
 
 // isOf reports whether the session's user has the filter's address and name. The profile of an impersonation doesn't count,
@@ -160,9 +164,9 @@ func (s *sessionView) isOf(filter ProfileFilter) bool {
 	return s.UserID != "" && s.Act.Sub == "" && filter.Matches(&session.Profile{Email: s.Email, Name: s.Name})
 }
 
-// keyedTenant returns the session's tenant if it has its own key. Together with the user ID, that identifies a person.
-func (s *sessionView) keyedTenant() string {
-	if s.TenantHasKey == nil || !*s.TenantHasKey {
+// personsTenant returns the tenant that identifies a person together with the user ID, or "" for the person in all other tenants.
+func (s *sessionView) personsTenant() string {
+	if s.TenantHasKey != nil && !*s.TenantHasKey {
 		return ""
 	}
 	return s.TenantID
@@ -172,7 +176,7 @@ func (s *sessionView) keyedTenant() string {
 func peopleOf(sessions []sessionView) []*person {
 	people := make(map[[2]string]*person)
 	for _, s := range sessions {
-		key := [2]string{s.UserID, s.keyedTenant()}
+		key := [2]string{s.UserID, s.personsTenant()}
 		people[key] = cmp.Or(people[key], &person{UserID: s.UserID, TenantID: s.TenantID, hasKey: s.TenantHasKey})
 		people[key].add(&s)
 	}
