@@ -1,7 +1,7 @@
 // Keeps the pages of the App Router in step with the session. The cells in ../routers test each workaround.
 import { useSession, type Session } from "@holdfast/react";
 import { useRouter } from "next/navigation.js";
-import { startTransition, useEffect, useRef, useState, useTransition } from "react";
+import { startTransition, useEffect, useReducer, useRef, useState, useTransition } from "react";
 import { idIn, stateOf, useBlankPage, useIsHidden, useIsLeaving } from "./tab.js";
 
 interface Props {
@@ -22,16 +22,16 @@ export function AppRouterSync({ rendered, source }: Props): null {
   const [isPending, refresh] = useRefresh(isLeaving);
   const outdated = useRef<{ source: unknown; repeatedAt?: string }>(undefined);
 
-  // While the browser may be leaving, no refresh removes a former user's data. So hide the page until one has.
-  const showsFormerUser = useRef(false);
-  const [isBlank, setIsBlank] = useState(false);
-  useBlankPage(isBlank);
+  // A refresh waits behind an action, or while the browser may be leaving. So hide a former user's page until the
+  // server has rendered the new session, or the last refresh has ended without that.
+  const isBehind = idIn(known) !== idIn(rendered);
+  const [hasUserLeft, setHasUserLeft] = useState(false);
+  const [checks, finishCheck] = useReducer((count: number) => count + 1, 0);
+  useBlankPage(hasUserLeft && isBehind);
   useEffect(() => {
-    if (before.current.user && before.current.user !== user) showsFormerUser.current = known !== rendered;
-    else if (!isPending) showsFormerUser.current = false;
-    // With a fragment, a failed refresh never ends in Firefox, which lacks the event for `reloadIfStuck`.
-    setIsBlank(showsFormerUser.current && (isBlank || isLeaving || location.hash !== ""));
-  }, [known, isLeaving, isPending]);
+    if (before.current.user && before.current.user !== user) setHasUserLeft(isBehind);
+    else if (!isBehind || (!isPending && !outdated.current)) setHasUserLeft(false);
+  }, [known, isBehind, isLeaving, isPending, checks]);
 
   useEffect(() => {
     if (isPending || !outdated.current) return;
@@ -39,12 +39,14 @@ export function AppRouterSync({ rendered, source }: Props): null {
     outdated.current = undefined;
     if (last.source !== source) {
       // The new render may come from an earlier refresh, which was sent before a login's cookie had arrived.
-      Promise.resolve(source).then((shown) => shown?.id !== session?.id && refresh(), () => {});
+      Promise.resolve(source).then((shown) => shown?.id !== session?.id && refresh(), () => {}).then(finishCheck);
     } else if (last.repeatedAt !== location.pathname) {
       // Next.js 15 discards a refresh if a navigation interrupts it, and keeps the previous user's layouts and pages.
       // A redirect on the next page can discard the repeated refresh too, so repeat it once per path.
       outdated.current = { source, repeatedAt: location.pathname };
       refresh();
+    } else {
+      finishCheck();
     }
   }, [isPending]);
 

@@ -1,6 +1,6 @@
 // What both routers need to know about their tab.
 import type { Session } from "@holdfast/react";
-import { useEffect, useState, useSyncExternalStore } from "react";
+import { useEffect, useLayoutEffect, useState, useSyncExternalStore } from "react";
 
 /** Returns a text that changes with each version of a session, or undefined if the session is unknown. */
 export const stateOf = (session: Session | null | undefined): string | undefined =>
@@ -60,9 +60,12 @@ function onVisibilityChange(listener: () => void): () => void {
 
 export const useIsHidden = (): boolean => useSyncExternalStore(onVisibilityChange, () => document.hidden, () => false);
 
+/** Shows a page again before its `autoFocus`. On the server, React 18 warns about a layout effect. */
+const useEarlyEffect = typeof document === "undefined" ? useEffect : useLayoutEffect;
+
 /** Hides the whole page. Unmounting the provider's children instead would disturb the router, and miss outer layouts. */
 export function useBlankPage(isBlank: boolean): void {
-  useEffect(() => {
+  useEarlyEffect(() => {
     if (!isBlank) return;
     const { style } = document.body;
     const { display } = style;

@@ -6,7 +6,7 @@ import { RouterContext } from "next/dist/shared/lib/router-context.shared-runtim
 import type { NextRouter } from "next/router.js";
 import { EventEmitter } from "node:events";
 import { readdirSync, readFileSync } from "node:fs";
-import { act, useState } from "react";
+import { act, useLayoutEffect, useState } from "react";
 import { createRoot, type Root } from "react-dom/client";
 import { renderToString } from "react-dom/server";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
@@ -38,10 +38,10 @@ function Version() {
   const { status, session, isRefreshing } = useSession();
   return `${status} ${session?.version ?? ""}${isRefreshing ? "…" : ""}`;
 }
-const page = (session: SessionProviderProps["session"]) => (
+const page = (session: SessionProviderProps["session"], content = <Version />) => (
   <AppRouterContext value={{ refresh } as unknown as AppRouterInstance}>
     <SessionProvider session={session} fetch={fetch}>
-      <Version />
+      {content}
     </SessionProvider>
   </AppRouterContext>
 );
@@ -143,6 +143,81 @@ test("a change waits while the browser leaves the page, but not forever", async 
   expect(refresh).not.toHaveBeenCalled();
   await act(async () => void vi.advanceTimersByTime(10_000));
   expect(refresh).toHaveBeenCalled();
+});
+
+describe("while a refresh waits, as it does behind an action", () => {
+  const isBlank = (): boolean => document.body.style.display === "none";
+  const other = (user_id: string | null) => ({ ...ada(1), id: "2", user_id, created_at: "2026-01-02T00:00:00.000Z" });
+  let waiting: (() => void)[];
+  const finishRefresh = () => act(async () => waiting.splice(0).forEach((finish) => finish()));
+  const change = (session: Session | null) => {
+    fetch.mockImplementation(async () => (session ? Response.json({ session }) : new Response(null, { status: 401 })));
+    return act(async () => void window.dispatchEvent(new Event("online")));
+  };
+
+  beforeEach(() => {
+    waiting = [];
+    refresh.mockImplementation(() => new Promise<void>((finish) => waiting.push(finish)));
+  });
+  afterEach(async () => {
+    refresh.mockReset();
+    await finishRefresh(); // or React would hold back the next test's transitions
+  });
+
+  test.for([
+    { name: "a logout", from: ada(1), to: null, blank: true },
+    { name: "another user", from: ada(1), to: other("bob"), blank: true },
+    { name: "an update", from: ada(1), to: ada(2), blank: false },
+    { name: "the same user's new session", from: ada(1), to: other("ada"), blank: false },
+    { name: "a guest's login", from: { ...ada(1), user_id: null }, to: other("ada"), blank: false },
+  ])("$name hides the page: $blank", async ({ from, to, blank }) => {
+    await show(from);
+    await change(to);
+    expect([waiting.length, isBlank()]).toEqual([1, blank]);
+    await show(to);
+    expect(isBlank()).toBe(false);
+  });
+
+  test.for<[string, () => unknown]>([
+    ["rendered nothing", () => {}],
+    ["rendered the former user", () => show(ada(1))],
+    ["promised the former user", () => show(Promise.resolve(ada(1)))],
+  ])("the page stays hidden after a refresh that %s, until the last one ends", async ([, render]) => {
+    await show(ada(1));
+    await change(null);
+    await render();
+    const writes: MutationRecord[] = [];
+    const observer = new MutationObserver((records) => writes.push(...records));
+    observer.observe(document.body, { attributes: true });
+    await finishRefresh();
+    writes.push(...observer.takeRecords());
+    observer.disconnect();
+    expect([waiting.length, isBlank(), writes.length]).toEqual([1, true, 0]);
+    await finishRefresh();
+    expect(isBlank()).toBe(false);
+  });
+
+  test("the next user's update doesn't hide the page again", async () => {
+    await show(ada(1));
+    await change(other("bob"));
+    await show(other("bob"));
+    await change({ ...other("bob"), version: 2 });
+    expect(isBlank()).toBe(false);
+    await finishRefresh();
+    expect([waiting.length, isBlank()]).toEqual([1, false]);
+  });
+
+  test("the next page is visible in time for its autoFocus", async () => {
+    const seen: boolean[] = [];
+    function Field(): null {
+      useLayoutEffect(() => void seen.push(isBlank()), []);
+      return null;
+    }
+    await show(ada(1));
+    await change(null);
+    await act(async () => root.render(page(null, <Field />)));
+    expect(seen).toEqual([false]);
+  });
 });
 
 test("a page that two providers have hidden comes back", async ({ onTestFinished }) => {
