@@ -105,6 +105,12 @@ app.post("/logout", async (request, response) => {
   response.redirect(oidc.buildEndSessionUrl(config, { post_logout_redirect_uri: `${SHOP_URL}/`, ...hint }).href);
 });
 
+// During an outage, the session middleware fails before a logout can begin.
+app.use("/logout", (error, request, response, next) => {
+  if (error.status !== 503 || response.headersSent) return next(error);
+  response.status(503).send('<form method="post">You may still be logged in. <button>Try again</button></form>');
+});
+
 /** The provider posts a signed token when a user logs out there. */
 app.post("/backchannel-logout", express.urlencoded(), async (request, response) => {
   const { issuer, jwks_uri } = (await provider()).serverMetadata();

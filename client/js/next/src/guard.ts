@@ -10,6 +10,7 @@ import {
 import type { Session } from "@holdfast/node";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { NextOptions, SignInPath } from "./options.js";
+import { isNavigation, readable } from "./outage.js";
 import { removeBasePath, signInAddress, stepUpAddress, wholeAddress } from "./return-path.js";
 
 /** Returns a handler that rejects some requests, and passes the others on to `handler`. */
@@ -43,7 +44,7 @@ export function guardOf(
       const { session } = await browserOf(request).read({ consistency });
       return [refusal(session, requirements), session];
     } catch (error) {
-      return [failure(error), null];
+      return [readable(failure(error), request, "check"), null];
     }
   };
   const guard =
@@ -62,12 +63,6 @@ export function guardOf(
       );
     };
   return guard as Guard;
-}
-
-/** Reports whether the browser will show the response as a page. */
-function isNavigation({ headers }: Request): boolean {
-  const mode = headers.get("sec-fetch-mode");
-  return mode ? mode === "navigate" : (headers.get("accept")?.includes("text/html") ?? false);
 }
 
 /** Returns the path to open after the login: the requested page, or the page with the form that was sent. */

@@ -7,6 +7,7 @@ import {
   type Browser,
   type BrowserHandler,
 } from "@holdfast/node/adapter";
+import { readable } from "./outage.js";
 
 export type Handler = (request: Request) => Promise<Response>;
 
@@ -49,7 +50,7 @@ export function routeWrapper({ origins }: Application<any>): RouteWrapper {
         keepPrivate(response.headers, { setsCookies: true }); // Next.js adds the cookies later, so assume that there are some
         return response;
       } catch (error) {
-        return failure(error);
+        return readable(failure(error), request, "handler");
       }
     };
 }

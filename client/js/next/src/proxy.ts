@@ -3,6 +3,7 @@ import { failure, type Application } from "@holdfast/node/adapter";
 import { NextResponse, type NextRequest } from "next/server.js";
 import { returnTo } from "./guard.js";
 import type { NextOptions, SignInPath } from "./options.js";
+import { outagePage } from "./outage.js";
 import { hasHost, signInAddress } from "./return-path.js";
 
 /** The type of the function that an application exports from its own `proxy.ts`. */
@@ -41,7 +42,7 @@ export function sessionProxy(
       } catch (error) {
         if (!(error instanceof HoldfastError)) throw error;
         const answer = failure(error);
-        return wantsPage(request) ? trouble() : answer;
+        return wantsPage(request) ? outagePage(request, "check") : answer;
       }
     }
     const address = signInAddress(signInPath, nextUrl.pathname + nextUrl.search);
@@ -94,14 +95,3 @@ function isRefresh({ headers, url }: Request): boolean {
 }
 
 const withoutQuery = (address: URL | string): string => String(address).split(/[?#]/)[0]!;
-
-/** The page for visitors while no node can answer. The browser reloads it every 3 s. */
-const trouble = (): Response =>
-  new Response(
-    `<!doctype html><html lang="en"><meta name="viewport" content="width=device-width"><title>One moment</title>
-<meta http-equiv="refresh" content="3"><p>Your account cannot be reached just now. You are still logged in.</p></html>`,
-    {
-      status: 503,
-      headers: { "Content-Type": "text/html; charset=utf-8", "Cache-Control": "private, no-store", "Retry-After": "3" },
-    },
-  );

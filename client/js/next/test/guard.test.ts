@@ -52,7 +52,7 @@ test("a route handler asks scripts for a new login, and sends pages to it", asyn
   expect(await ask(holdfast.requireLevel("aal2")(pay))).toEqual([200, undefined]);
   expect(await ask(holdfast.requireLevel("aal3")(pay))).toEqual([403, "step_up_required"]);
   twin.outage = true;
-  expect(await ask(fresh, "GET", page)).toEqual([503, "no_leader"]);
+  expect(await ask(fresh)).toEqual([503, "no_leader"]);
 });
 
 test("a page does the same by a redirect", async () => {

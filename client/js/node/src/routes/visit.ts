@@ -62,24 +62,25 @@ export function visitOf<Data extends object>(
 ): Visit<Data> {
   const cookies = new Headers();
   let isFinished = false;
-  const use = async <Result>(work: (browser: Browser<Data>) => Promise<Result>): Promise<Result> => {
+  const use = async <Result>(work: (browser: Browser<Data>) => Promise<Result>, advice?: string): Promise<Result> => {
     try {
       const own = request.headers instanceof Headers ? cookies : undefined;
       const browser = browserOf(application, request, response ?? own, { address: tryTo(address), isAnswered: isFinished });
       browser.checkOrigin(request.method);
       return await work(browser);
     } catch (error) {
-      throw forFramework(error, httpError);
+      throw forFramework(error, httpError, advice);
     }
   };
+  const afterLogout = "You may still be logged in. Try again.";
   const visit: Visit<Data> = {
     auth: (options) => use(async (browser) => (await browser.read(options)).session),
     signIn: (create) => use((browser) => browser.signIn(create)),
-    signOut: (how) => use((browser) => browser.signOut(how)),
-    signOutOthers: () => use((browser) => browser.signOutOthers()),
+    signOut: (how) => use((browser) => browser.signOut(how), afterLogout),
+    signOutOthers: () => use((browser) => browser.signOutOthers(), afterLogout),
     updateSession: (patch, how) => use((browser) => browser[how?.fromBrowser ? "updateAsUser" : "update"](patch, how)),
     devices: () => use((browser) => browser.devices()),
-    signOutDevice: (id) => use((browser) => browser.signOutDevice(id)),
+    signOutDevice: (id) => use((browser) => browser.signOutDevice(id), afterLogout),
     stepUp: (login) => use((browser) => browser.stepUp(login)),
     impersonate: (wanted) => use((browser) => browser.impersonate(wanted)),
     setProviderTokens: (tokens) => use((browser) => browser.setProviderTokens(tokens)),
@@ -112,7 +113,7 @@ function tryTo(find: VisitOptions["address"]): string | undefined {
  * Gives an error the status that a browser should get, in the properties that Express, Fastify, NestJS, and h3 read. A
  * wrong service key must not give status 401, which means that the visitor is signed out.
  */
-function forFramework(error: unknown, httpError: VisitOptions["httpError"]): unknown {
+function forFramework(error: unknown, httpError: VisitOptions["httpError"], advice = "Try again."): unknown {
   if (!(error instanceof HoldfastError)) {
     return error;
   }
@@ -126,7 +127,7 @@ function forFramework(error: unknown, httpError: VisitOptions["httpError"]): unk
     if (isDown) {
       console.error(`a request got status 503, because the session store has failed: ${error.message}`);
     }
-    return httpError(status, isDown ? "The session store is unavailable. Try again." : (error.detail ?? error.code));
+    return httpError(status, isDown ? `The session store is unavailable. ${advice}` : (error.detail ?? error.code));
   }
   const headers = isDown ? { "Retry-After": String(error.retryAfter ?? 1) } : isSignedOut ? { "WWW-Authenticate": "Session" } : {};
   return Object.assign(error, { status, statusCode: status, expose: status < 500, headers });

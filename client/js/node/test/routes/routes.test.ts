@@ -155,6 +155,19 @@ test("a strong read asks the leader", async () => {
   expect(asked).toEqual([null, "strong"]);
 });
 
+test("in an outage, the framework's error page says that a logout has failed", async () => {
+  const headers = { Cookie: `__Host-holdfast=${(await twin.create({ user_id: "ada" })).token}` };
+  const httpError = (status: number, message: string): Error => new Error(`${status} ${message}`);
+  const visit = createHoldfast({ client: twin }).visit(new Request(routes, { headers }), { httpError });
+  const log = vi.spyOn(console, "error").mockReturnValue();
+  twin.outage = true;
+  for (const logOut of [visit.signOut, visit.signOutOthers, () => visit.signOutDevice("1")]) {
+    await expect(logOut()).rejects.toThrow(/^503 .*may still be logged in/);
+  }
+  await expect(visit.auth()).rejects.toThrow("503 The session store is unavailable. Try again.");
+  log.mockRestore();
+});
+
 test("who signs in or out is known for the rest of that request, and the cookies go with the session", async () => {
   const { auth, signIn, signOut, updateSession } = createHoldfast({ client: twin });
   const request = new Request(routes);

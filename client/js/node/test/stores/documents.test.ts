@@ -54,11 +54,18 @@ async function useRealNodes(): Promise<void> {
   vi.stubEnv("HOLDFAST_KEY", nodes.service);
 }
 
+/** Makes the store's next read fail as in an outage. */
+function failOnce(store: unknown): void {
+  const outage = Object.assign(new Error("no node responds"), { status: 503 });
+  vi.spyOn(store as HoldfastStore, "get").mockImplementationOnce((_, done) => done(outage));
+}
+const retryForm = /<form method="post">.*may still be logged in/;
+
 test("the shop of docs/express.md lets ada in, and out everywhere", { timeout: 60_000 }, async () => {
   await useRealNodes();
   const listen = vi.spyOn(Server.prototype, "listen");
   const guide = "../../../../../docs/express.md";
-  await run(examples(guide)[0]! + examples(guide, "## Show a user's devices")[0]!);
+  const { store } = await run(`${examples(guide)[0]}${examples(guide, "## Show a user's devices")[0]}export { store };`);
   const server = listen.mock.contexts.at(-1) as Server;
   const ask = async (path: string, form?: Record<string, string>): Promise<string> => {
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`;
@@ -74,6 +81,10 @@ test("the shop of docs/express.md lets ada in, and out everywhere", { timeout: 6
   await ask("/devices", { id: id! });
   expect(await ask("/")).toContain("Log in");
   await ask("/login", { user: "ada", password: "lighthouse" });
+  for (const path of ["/logout", "/logout-everywhere"]) {
+    failOnce(store);
+    expect(await ask(path, {})).toMatch(retryForm);
+  }
   for (const click of ["first", "second"]) {
     expect(await ask("/logout-everywhere", {}), click).toContain("Redirecting to /");
     expect(await ask("/")).toContain("Log in");
@@ -132,6 +143,8 @@ test.each([true, false])("examples/express-shop logs in and out with a provider 
   const long = await logIn("grace");
   provider.idTokenBytes = 0;
   expect((await ask(long, "/logout", {})).headers.get("location")).toMatch(/session\/end\?(?!.*id_token_hint)/);
+  failOnce(store);
+  expect(await (await ask(phone, "/logout", {})).text()).toMatch(retryForm);
   const end = (await ask(phone, "/logout", {})).headers.get("location")!;
   expect(await provider.logOut(phone, end)).toBe(`${home}/`);
   const cancelled = await back(phone, await provider.visit(phone, await see(phone)));

@@ -1,0 +1,44 @@
+// What a browser shows in place of a page while no node can respond.
+import type { IncomingMessage } from "node:http";
+
+type Asked = Request | IncomingMessage;
+
+/** What has failed: the check before a handler, a handler that may have done part of its work, or our own logout. */
+type Step = "check" | "handler" | "logout";
+
+const header = ({ headers }: Asked, name: string): string | undefined =>
+  (headers instanceof Headers ? headers.get(name) : headers[name])?.toString();
+
+/** Reports whether the browser will show the response as a page. */
+export function isNavigation(request: Asked): boolean {
+  const mode = header(request, "sec-fetch-mode");
+  return mode ? mode === "navigate" : (header(request, "accept")?.includes("text/html") ?? false);
+}
+
+/** Replaces the JSON of a temporary failure with a page, unless a script has sent the request. */
+export const readable = (failure: Response, request: Asked, step: Step): Response =>
+  [429, 503].includes(failure.status) && isNavigation(request) ? outagePage(request, step) : failure;
+
+export function outagePage(request: Asked, step: Step): Response {
+  // If a retry leads to a login, the user returns to the referrer. That mustn't be this URL, which may need a POST.
+  const html = `<!doctype html><html lang="en"><meta name="viewport" content="width=device-width">
+<meta name="referrer" content="origin"><title>One moment</title>
+${explain(request, step)}</html>`;
+  const headers = { "Content-Type": "text/html; charset=utf-8", "Cache-Control": "private, no-store", "Retry-After": "3" };
+  return new Response(html, { status: 503, headers });
+}
+
+function explain(request: Asked, step: Step): string {
+  const cause = "Your account cannot be reached just now.";
+  const button = `<form method="post"><button>Try again</button></form>`;
+  if (step === "logout") return `<p>${cause} <b>You may still be logged in.</b></p>${button}`;
+  // The timer sends a GET, so it can't repeat a form.
+  if (step === "check" && request.method !== "POST") {
+    return `<meta http-equiv="refresh" content="3"><p>${cause} You are still logged in.</p>`;
+  }
+  const outcome = step === "check" ? "Your request was not processed." : "Your request may not have been completed.";
+  // The button sends no fields, and would make another origin's form look like ours. A reload keeps both.
+  const isBare = header(request, "content-length") === "0" && header(request, "sec-fetch-site") === "same-origin";
+  const retry = isBare ? button : "<p>Reload this page to try again.</p>";
+  return `<p>${cause} ${outcome} If you were logging out, <b>you may still be logged in.</b></p>${retry}`;
+}
