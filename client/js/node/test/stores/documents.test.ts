@@ -57,7 +57,7 @@ async function useRealNodes(): Promise<void> {
 /** Makes the store's next read fail as in an outage. */
 function failOnce(store: unknown): void {
   const outage = Object.assign(new Error("no node responds"), { status: 503 });
-  vi.spyOn(store as HoldfastStore, "get").mockImplementationOnce((_, done) => done(outage));
+  vi.spyOn(store as HoldfastStore, "get").mockImplementationOnce(async (_, done) => (done?.(outage), null));
 }
 const retryForm = /<form method="post">.*may still be logged in/;
 
