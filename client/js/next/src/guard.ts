@@ -41,8 +41,13 @@ export function guardOf(
   /** Returns the response to a request that is rejected. `session` is null if nobody is signed in. */
   const refuse = async (request: Request | IncomingMessage): Promise<[Response | undefined, Session | null]> => {
     try {
-      const { session } = await browserOf(request).read({ consistency });
-      return [refusal(session, requirements), session];
+      const cookies = new Headers(); // a write deletes the cookie of an ended impersonation
+      const browser = browserOf(request, cookies);
+      browser.checkOrigin(request.method);
+      const { session } = await browser.read({ consistency });
+      const refused = refusal(session, requirements);
+      cookies.getSetCookie().forEach((line) => refused?.headers.append("Set-Cookie", line));
+      return [refused, session];
     } catch (error) {
       return [readable(failure(error), request, "check"), null];
     }
@@ -54,13 +59,13 @@ export function guardOf(
       if (!refused) return handler(request, ...rest);
       if (!(request.headers instanceof Headers)) return reply(rest[0] as ServerResponse, refused);
       const asked = request as Request;
-      if (refused.status === 503 || session?.act || !isNavigation(asked)) return refused;
+      if ((session ? session.act : refused.status !== 401) || !isNavigation(asked)) return refused;
       const needed = session?.user_id ? missingLogin(session, requirements) : undefined;
       const from = returnTo(asked);
-      return redirect(
-        asked,
-        needed ? stepUpAddress(paths.stepUpPath, needed, from) : signInAddress(paths.signInPath, from),
-      );
+      const address = needed ? stepUpAddress(paths.stepUpPath, needed, from) : signInAddress(paths.signInPath, from);
+      const response = redirect(asked, address);
+      refused.headers.getSetCookie().forEach((line) => response.headers.append("Set-Cookie", line));
+      return response;
     };
   return guard as Guard;
 }

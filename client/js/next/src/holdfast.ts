@@ -203,7 +203,9 @@ export function createHoldfast<Data extends object = AnyData>(options: NextOptio
       return found;
     }
     const [jar, head] = await Promise.all([cookies(), headers()]);
-    return application.browser(head, jar);
+    // Next.js hides the method, but browsers send Origin with every write, and with no read of their own origin.
+    const arrival = { isWrite: head.has("origin") };
+    return application.browser(head, { get: (name) => jar.get(name), set: (...set) => jar.set(...set), arrival });
   };
 
   // The browser that has read each session. If an impersonation has ended, the read has changed that browser's token.

@@ -24,6 +24,18 @@ test.each<[name: string, hasToken: boolean, headers: Record<string, string>]>([
   expect("Authorization" in (await browser.act(() => sessions.sessionHeaders()))).toBe(hasToken);
 });
 
+test.each([
+  ["https://blog.shop.example", 403],
+  ["https://app.shop.example", 200],
+])("requireFresh responds to a form on %s with %d", async (origin, status) => {
+  const client = createTwin();
+  const { requireFresh } = createHoldfast({ client, trustedOrigins: ["https://app.shop.example"] });
+  const { token } = await client.create({ user_id: "ada", auth: { time: new Date().toISOString() } });
+  const headers = { ...link, "sec-fetch-site": "same-site", origin, cookie: `__Host-holdfast=${token}` };
+  const request = new Request("https://shop.example/pay", { method: "POST", headers });
+  expect((await requireFresh("15m")(() => new Response())(request)).status).toBe(status);
+});
+
 test("sessionHeaders selects the same session as auth", async () => {
   const twin = createTwin();
   const sessions = createHoldfast({ client: twin });
@@ -36,6 +48,32 @@ test("sessionHeaders selects the same session as auth", async () => {
     await twin.byId(id).revoke();
   }
   expect(await headers()).toEqual({ "User-Agent": "Firefox/150.0", "X-Forwarded-For": "192.0.2.7" });
+});
+
+test("after an impersonation has ended, one write gets no session instead of the staff member's", async () => {
+  const twin = createTwin();
+  const sessions = createHoldfast({ client: twin });
+  const headers = { origin: "https://shop.example", "sec-fetch-site": "same-origin" };
+  const browser = new Browser(headers);
+  await browser.act(() => sessions.signIn({ user_id: "ada" }));
+  const { id } = await browser.act(() => sessions.impersonate({ user_id: "grace", reason: "ticket 7" }));
+  await twin.byId(id).revoke();
+
+  const cookie = [...browser.cookies.values()].map(({ name, value }) => `${name}=${value}`).join("; ");
+  const post = (accept = "*/*") =>
+    new NextRequest("https://shop.example/pay", { method: "POST", headers: { ...headers, cookie, accept } });
+  expect((await sessions.userProxy(post())).status, "only the action can delete the cookie").toBe(200);
+  for (const [accept, status] of [["*/*", 401], ["text/html", 303]] as const) {
+    const guarded = await sessions.refuseImpersonation(() => new Response())(post(accept));
+    expect([guarded.status, guarded.headers.get("set-cookie")]).toEqual([status, expect.stringContaining("-acting=;")]);
+  }
+
+  await browser.act(async () => {
+    expect(await sessions.auth()).toBeNull();
+    expect(await sessions.sessionHeaders()).not.toHaveProperty("Authorization");
+    await expect(sessions.updateSession({ theme: "dark" })).rejects.toMatchObject({ status: 401 });
+  });
+  expect(await browser.act(() => sessions.auth())).toMatchObject({ user_id: "ada" });
 });
 
 test.each([undefined, "strong"] as const)("consistency %s applies to every check of the session", async (consistency) => {

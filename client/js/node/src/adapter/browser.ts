@@ -22,6 +22,9 @@ const largestPage = 200;
 /** When each request first used its session. */
 const arrivals = new WeakMap<object, number>();
 
+/** For each write that has found its impersonation ended: that token, which applies for the rest of the request. */
+const endedImpersonations = new WeakMap<object, string | undefined>();
+
 /** The browser that has sent a request. Reads its cookies, and sets those of the response. */
 export class Browser<Data extends object = AnyData> {
   /** The token of the browser's session. Undefined if the browser has sent none. */
@@ -35,6 +38,7 @@ export class Browser<Data extends object = AnyData> {
   readonly #request: object;
   readonly #arrived: number;
   readonly #isAnswered: boolean;
+  readonly #isWrite: boolean;
   /** Further tokens that the browser has sent, in other cookies. */
   readonly #others: string[];
   /**
@@ -53,9 +57,11 @@ export class Browser<Data extends object = AnyData> {
     this.#arrived = arrivals.get(this.#request) ?? performance.now();
     arrivals.set(this.#request, this.#arrived);
     this.#isAnswered = arrival.isAnswered ?? false;
+    this.#isWrite = arrival.isWrite ?? false;
     [this.token, ...this.#others] = cookie.tokens(headers, cookies);
     this.token = this.#application.lateTokens.get(this.#request) ?? this.token;
-    const acting = this.#get(cookie.actingName) || this.#get(cookie.formerActingName);
+    const ended = endedImpersonations.get(this.#request);
+    const acting = ended || this.#get(cookie.actingName) || this.#get(cookie.formerActingName);
     if (acting) {
       [this.#acting, this.#own, this.token] = [true, this.token, acting];
     }
@@ -94,7 +100,7 @@ export class Browser<Data extends object = AnyData> {
 
   /**
    * Reads the browser's session, and returns it with the object that has read it. If staff acted for a user and that
-   * session has ended, reads the staff member's own session.
+   * session has ended, reads the staff member's own session. A write gets none, because it was meant for the user.
    */
   async read(
     more?: Context,
@@ -102,7 +108,10 @@ export class Browser<Data extends object = AnyData> {
   ): Promise<{ mine: UserSession<Data> | undefined; session: Session<Data> | null }> {
     const mine = this.session(more);
     const session = (await mine?.get(options)) ?? null;
-    if (!session && this.#acting) {
+    if (!session && this.#acting && this.#isWrite) {
+      endedImpersonations.set(this.#request, this.token);
+      this.#forgetActing();
+    } else if (!session && this.#acting) {
       this.#stopActing();
       return this.read(more, options);
     }
@@ -112,8 +121,9 @@ export class Browser<Data extends object = AnyData> {
   async signIn(create: CreateSession<Data>): Promise<Session<Data>> {
     this.#expectResponse();
     this.#application.warnOfRejectedCookie(this.#headers);
+    const keepsCookie = this.#isLate || endedImpersonations.has(this.#request); // a guest would replace a login
     this.#stopActing();
-    if (!create.user_id && (this.#isLate || (await wasReplaced(this.#application, this.token, this.#arrived)))) {
+    if (!create.user_id && (keepsCookie || (await wasReplaced(this.#application, this.token, this.#arrived)))) {
       return this.#beginLate(create);
     }
     const made = await signInOnce(this.#application, create, { ...this.context, replaces: this.token });
@@ -280,6 +290,11 @@ export class Browser<Data extends object = AnyData> {
     }
     this.#acting = false;
     this.#use(this.#own);
+    endedImpersonations.delete(this.#request);
+    this.#forgetActing();
+  }
+
+  #forgetActing(): void {
     const { cookie } = this.#application;
     try {
       this.#forgetFormer(cookie.formerActingName);

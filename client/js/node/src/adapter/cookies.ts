@@ -15,6 +15,8 @@ export interface Arrival {
   /** An object that is the same for all calls during the request. Default: the headers. */
   request?: object | undefined;
   connection?: Connection | undefined;
+  /** Whether the request may change something, as a POST does. */
+  isWrite?: boolean | undefined;
   /** Whether the response's headers are already sent. */
   isAnswered?: boolean | undefined;
 }

@@ -13,8 +13,7 @@ export class Origins {
 
   /** Throws an error with status 403 if a request is a write from a page of another origin. */
   check(method: string | undefined, head: Headers): void {
-    const reads = method === "GET" || method === "HEAD" || method === "OPTIONS";
-    if (!reads && this.#isUntrusted(head)) {
+    if (isWriteMethod(method) && this.#isUntrusted(head)) {
       const detail = "This write came from a page of another origin, which is not in trustedOrigins.";
       throw new HoldfastError({ code: "cross_origin", status: 403, detail });
     }
@@ -33,6 +32,8 @@ export class Origins {
     return isCrossOrigin(head) && !this.#trusted.has(head.get("origin") ?? "");
   }
 }
+
+export const isWriteMethod = (method = ""): boolean => !["GET", "HEAD", "OPTIONS"].includes(method);
 
 const isOrigin = (text: string): boolean => /^https?:\/\/[^*/?#]+\/?$/i.test(text) && URL.canParse(text);
 

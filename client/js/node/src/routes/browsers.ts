@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Application } from "../adapter/application.js";
 import type { Browser } from "../adapter/browser.js";
 import { keepPrivateWhenSent } from "../adapter/caches.js";
+import { isWriteMethod } from "../adapter/origin.js";
 import { HeaderCookies } from "./cookies.js";
 import { connectionOf, headersOf } from "./node-request.js";
 
@@ -37,7 +38,9 @@ export function browserOf<Data extends object>(
     keepPrivateWhenSent(outgoing, application.cookie.name, application.cookie.hasToken(headers));
   }
   const connection = { ...connectionOf(request), ...(address && { address }) };
-  const arrival = { request, connection, isAnswered: isAnswered || outgoing?.headersSent };
+  const isWrite = isWriteMethod(request.method);
+  const arrival = { request, connection, isWrite, isAnswered: isAnswered || outgoing?.headersSent };
   const shown = address ? new Headers([...headers, ["x-forwarded-for", address]]) : headers;
-  return application.browser(shown, Object.assign(new HeaderCookies(headers, cookies, response), { arrival }));
+  const answer = response ?? (isWrite ? outgoing : undefined); // `auth` deletes the cookie of an ended impersonation
+  return application.browser(shown, Object.assign(new HeaderCookies(headers, cookies, answer), { arrival }));
 }

@@ -37,6 +37,16 @@ beforeEach(async () => {
   const done = async (request: Request, response: { json(body: unknown): void }) =>
     response.json({ user: (await auth(request))?.user_id ?? null });
   app.get("/who", done);
+  app.post("/cart", async (request, response) => {
+    if (!(await auth(request))) await holdfast.signIn(request, response, {});
+    response.json(await holdfast.updateSession(request, response, { cart: ["tea"] }));
+  });
+  app.post("/twice", async (request, response) => response.json([await auth(request), await auth(request)]));
+  app.post("/stop", async (request, response) => {
+    await auth(request);
+    await signOut(request, response);
+    response.sendStatus(204);
+  });
   app.get("/pay", requireFresh("15m"), done);
   app.get("/strong", requireLevel("aal2", "aal3"), done);
   app.get("/both", requireFresh("1 hour", "aal2"), done);
@@ -69,6 +79,23 @@ test("a route asks for a newer or stronger login, and accepts it", async () => {
   twin.advance(2 * minute);
   expect(await get("/pay")).toMatchObject([403, { auth_time: expect.any(Number) }, expect.anything()]);
   expect((await get("/both"))[0]).toBe(200);
+});
+
+test.for([
+  ["/twice", "[null,null]"],
+  ["/cart", expect.not.stringContaining('"ada"')],
+  ["/stop", ""],
+  ["/logout", ""],
+])("after an impersonation has ended, POST %s leaves the staff member's session alone", async ([path, body]) => {
+  await post("/login");
+  await post("/support");
+  await twin.user("eve").revokeAll();
+  expect(await get("/who"), "a read falls back").toMatchObject([200, { user: "ada" }, null]);
+  expect(await (await browser.ask(site, shop + path, {})).text()).toEqual(body);
+  const next = await (await browser.ask(site, `${shop}/twice`, {})).json();
+  expect(next, "the next write is the staff member's").toMatchObject([{ user_id: "ada" }, { user_id: "ada" }]);
+  await post("/logout");
+  expect((await twin.user("ada").sessions()).sessions).toEqual([]);
 });
 
 test.for(durations.valid)("the maximum age $text means $seconds s", async ({ text, seconds }) => {
