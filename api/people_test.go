@@ -58,6 +58,20 @@ func TestPeople_AreSeparatedByTenantKeys(t *testing.T) {
 	}
 }
 
+func TestPeople_OwnTheirRejectedLogins(t *testing.T) {
+	n := newTenantNode(t, nil)
+	for user, tenant := range map[string]any{"ada": "acme", "grace": nil, "alan": []string{"acme", "globex"}} {
+		expired := n.JWT(user, map[string]any{"org_id": tenant, "exp": 1})
+		n.Do("POST", "/api/sessions/create/", "", Bearer(expired)).WantCode(401, "login_invalid")
+		want := `[{"sessions":0,"tenant_has_key":false}]`
+		if user == "ada" {
+			want = `[{"sessions":0,"tenant_has_key":true,"tenant_id":"acme"}]`
+		}
+		people := n.Do("GET", "/api/people/?user_id="+user, "", Bearer(n.Service)).Want(200)
+		wantFields(t, people, map[string]string{"people": want})
+	}
+}
+
 func TestPeople_AreNotMentionedWithoutTenantKeys(t *testing.T) {
 	n := NewNode(t, nil)
 	n.Login(`{"user_id":"u1","tenant_id":"acme"}`)

@@ -118,8 +118,8 @@ func (l *Logins) Close() error {
 
 // Verify checks a login JWT as RFC 8725 requires: its size, algorithm, signature, issuer, audience and times. If the
 // token is invalid, it returns session.ErrLoginInvalid with the reason. If the issuer has signed it, the Login then has the
-// UserID. If the token's key is unknown and may be in the next download, Verify returns session.ErrStaleNode, because the token
-// may be valid.
+// UserID and TenantID. If the token's key is unknown and may be in the next download, Verify returns session.ErrStaleNode,
+// because the token may be valid.
 func (l *Logins) Verify(ctx context.Context, text string) (Login, error) {
 	issuer, claims, err := l.verifyToken(ctx, text, "jwt", "at+jwt")
 	if err != nil {
@@ -241,7 +241,7 @@ func (i *tokenIssuer) key(ctx context.Context, token *jwt.Token) (any, error) {
 }
 
 // login checks the claims of a token whose signature is valid, and returns its content. If it rejects the token, it still returns
-// the UserID, so that the log can say whose login was rejected.
+// the UserID and TenantID, so that the rejection appears in the right person's history.
 func (l *Logins) login(issuer *tokenIssuer, claims jwt.MapClaims) (Login, error) {
 	if issuer.LogoutOnly {
 		return Login{}, invalid("this node does not accept login JWTs of the issuer: add it to --jwt-issuer")
@@ -254,7 +254,11 @@ func (l *Logins) login(issuer *tokenIssuer, claims jwt.MapClaims) (Login, error)
 		err = l.describe(&login, issuer, claims)
 	}
 	if err != nil {
-		return Login{UserID: login.UserID}, err
+		rejected := Login{UserID: login.UserID}
+		if issuer.TenantClaim != "" {
+			rejected.TenantID, _ = tenantClaim(claims, issuer.TenantClaim) // an invalid claim names no tenant
+		}
+		return rejected, err
 	}
 	return login, nil
 }
