@@ -23,7 +23,10 @@ type ownedItems struct {
 func (o ownedItems) say(c output.Console, who target) {
 	remedy := `If a framework keeps logins there, an operator can end them with "holdfast sessions revoke-user USER` +
 		tenantFlag(who.Tenant) + ` --namespaces NAMESPACE"`
-	if who.Tenant == "" && (o.Hidden || who.Keyless) {
+	switch {
+	case who.Keyless: // no flag selects this person, so the command would log out everybody with the ID
+		remedy = "If a framework keeps logins there, an operator can end them with DELETE /api/items/NAMESPACE/?owner=USER"
+	case who.Tenant == "" && o.Hidden:
 		remedy += everyTenant
 	}
 	if len(o.Owned) > 0 {
