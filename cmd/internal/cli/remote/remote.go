@@ -42,7 +42,8 @@ type Remote struct {
 
 	clusterKeyFile string
 	flags          *settings.Flags
-	idempotencyKey string // see ForOneWrite
+	idempotencyKey string       // see ForOneWrite
+	client         *http.Client // see ForList
 }
 
 func (r *Remote) Flags(f *settings.Flags) {
@@ -193,6 +194,14 @@ func (r *Remote) ForOneWrite() *Remote {
 	return &once
 }
 
+// ForList returns a copy of r that reuses its connections. If such a connection breaks, net/http may repeat the request,
+// with the same Idempotency-Key.
+func (r *Remote) ForList() *Remote {
+	reusing := *r
+	reusing.client = listClient
+	return &reusing
+}
+
 // SendOne sends a request to one node, and decodes the response into out, which may be nil.
 func (r *Remote) SendOne(ctx context.Context, addr, method, path string, body []byte, out any) error {
 	err := r.sendOne(ctx, addr, method, path, body, out)
@@ -223,7 +232,7 @@ func (r *Remote) sendOne(ctx context.Context, addr, method, path string, body []
 	if r.idempotencyKey != "" && method != http.MethodGet {
 		request.Header.Set("Idempotency-Key", r.idempotencyKey)
 	}
-	response, err := Do(AskClient, addr, request)
+	response, err := Do(cmp.Or(r.client, AskClient), addr, request)
 	if err != nil {
 		return err
 	}
@@ -307,5 +316,10 @@ func ReadAtMost(body io.Reader, limit int64) (io.Reader, error) {
 	return bytes.NewReader(raw), err
 }
 
-// AskClient sends all requests except the transfers of archives.
+// listClient keeps more idle connections than a list has workers.
+var listClient = httpclient.New(httpclient.WithPings(&http.Transport{
+	MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Second, DialTLSContext: dialTLS,
+}), 0)
+
+// AskClient sends all requests except those of lists and the transfers of archives.
 var AskClient = httpclient.New(httpclient.WithPings(&http.Transport{Proxy: nil, DisableKeepAlives: true, DialTLSContext: dialTLS}), 0)

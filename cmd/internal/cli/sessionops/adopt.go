@@ -9,8 +9,6 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/session"
@@ -31,7 +29,7 @@ func Adopt(ctx context.Context, r *remote.Remote, c output.Console, namespace st
 		if err := r.Ask(ctx, http.MethodGet, path+"?consistency=strong&limit=200&cursor="+url.QueryEscape(cursor), &page); err != nil {
 			return err
 		}
-		n, err := adoptAll(ctx, r, path, page.Keys)
+		n, err := adoptAll(ctx, r, c, path, page.Keys)
 		adopted, items, cursor = adopted+n, items+len(page.Keys), page.Next
 		if err != nil {
 			return fmt.Errorf("stopped after %s, and it's safe to run the command again: %w", output.Count(adopted, "login"), err)
@@ -48,27 +46,21 @@ func Adopt(ctx context.Context, r *remote.Remote, c output.Console, namespace st
 	return nil
 }
 
-func adoptAll(ctx context.Context, r *remote.Remote, path string, keys []string) (int, error) {
+func adoptAll(ctx context.Context, r *remote.Remote, c output.Console, path string, keys []string) (int, error) {
 	var adopted atomic.Int64
-	workers, ctx := errgroup.WithContext(ctx)
-	workers.SetLimit(revokesAtOnce)
-	for _, key := range keys {
-		workers.Go(func() error {
-			var done struct {
-				Adopted int64 `json:"adopted"`
-			}
-			own := *r // a call reorders the addresses
-			err := own.Ask(ctx, http.MethodPost, path+url.PathEscape(key)+"/link/", &done)
-			adopted.Add(done.Adopted)
-			switch {
-			case !remote.IsNotFound(err):
-				return err
-			case strings.Contains(err.Error(), "no resource has this path"):
-				return errors.New("the node can't link sessions: upgrade all nodes first")
-			}
-			return nil // the user has logged out since the listing
-		})
-	}
-	err := workers.Wait()
+	_, err := forEach(ctx, r, c, "", len(keys), func(ctx context.Context, r *remote.Remote, _ output.Console, i int) error {
+		var done struct {
+			Adopted int64 `json:"adopted"`
+		}
+		err := r.Ask(ctx, http.MethodPost, path+url.PathEscape(keys[i])+"/link/", &done)
+		adopted.Add(done.Adopted)
+		switch {
+		case !remote.IsNotFound(err):
+			return err
+		case strings.Contains(err.Error(), "no resource has this path"):
+			return errors.New("the node can't link sessions: upgrade all nodes first")
+		}
+		return nil // the user has logged out since the listing
+	})
 	return int(adopted.Load()), err
 }
