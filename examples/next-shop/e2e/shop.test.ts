@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Page, Request } from "playwright-core";
 import { expect, inject, test, vi } from "vitest";
-import { identify, killAll, killLeader, ownCertificates, payments, sessionReads, shop, Visitor } from "./visitor.js";
+import { identify, killAll, killLeader, ownCertificates, payments, sessionReads, shop, Visitor, whileFrozen } from "./visitor.js";
 
 const short = process.env.SHORT === "1";
 
@@ -243,6 +243,34 @@ test("a logout in one tab is one in all tabs within a second, and everywhere on 
   const { page: laptop } = await Visitor.customer("two@example.com");
   await laptop.click("text=Devices");
   await expectLogout(laptop, "Log out everywhere", phone);
+});
+
+test("a double click logs out one device, and a failed logout says so", async () => {
+  const logIn = () => Visitor.customer("double@example.com");
+  const [{ visitor, page }] = [await logIn(), await logIn(), await logIn()];
+  await page.click("text=Devices");
+  let logouts = 0;
+  page.on("request", (request) => request.url().includes("/api/session?id=") && logouts++);
+  await page.click(".devices button");
+  await expect.poll(() => page.locator(".devices li").count(), later).toBeLessThan(3);
+  await page.mouse.down({ clickCount: 2 });
+  await page.mouse.up({ clickCount: 2 });
+
+  await page.route(/\?everywhere/, (route) => route.fulfill({ status: 503 }));
+  await Promise.all([page.waitForResponse(/\?everywhere/), page.click("text=Log out everywhere")]);
+  expect(logouts).toBe(1);
+  await page.waitForSelector("text=may still be logged in");
+  visitor.forgive(/ 503 /);
+});
+
+test("if the layout can't read the session, the shop shows its own error page", async () => {
+  const { visitor, page } = await Visitor.customer();
+  await page.goto("about:blank");
+  await whileFrozen(() => page.goto(shop));
+  await expect.poll(() => page.textContent("h1"), later).toBe("We cannot reach your account");
+  await page.click("button");
+  await page.waitForSelector(".who >> text=Ada");
+  visitor.forgive(/ 500 |Server Components render|React error #441/);
 });
 
 test("the death of a node, and of all, leaves the page logged in", async () => {

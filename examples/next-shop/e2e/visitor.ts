@@ -102,10 +102,19 @@ export async function killLeader(): Promise<string> {
 /** Waits until all nodes are ready, and kills them. */
 export async function killAll(): Promise<void> {
   await allReady();
-  nodes.forEach(kill);
+  for (const node of nodes) kill(node);
 }
 
-const kill = ({ pid }: { pid: string }): void => void process.kill(Number(readFileSync(pid, "utf8")), "SIGKILL");
+/** Suspends all nodes until `work` has finished. Killed nodes would return before a request gives up. */
+export async function whileFrozen(work: () => Promise<unknown>): Promise<void> {
+  await allReady();
+  for (const node of nodes) kill(node, "SIGSTOP");
+  await work().finally(() => nodes.forEach((node) => kill(node, "SIGCONT")));
+  await allReady();
+}
+
+const kill = ({ pid }: { pid: string }, signal = "SIGKILL"): void =>
+  void process.kill(Number(readFileSync(pid, "utf8")), signal);
 const says = async (url: string, path: string): Promise<boolean> =>
   (await fetch(url + path).catch(() => null))?.ok ?? false;
 const allReady = (): Promise<boolean> =>

@@ -1,10 +1,17 @@
 "use client";
 
 import { useDevices, useSession } from "@holdfast/react";
+import { useState, type MouseEvent } from "react";
 
 export function Devices() {
   const { devices, isLoading, signOut } = useDevices();
   const { signOutEverywhere } = useSession();
+  const [hasFailed, setHasFailed] = useState(false);
+  function logOut(click: MouseEvent, request: () => Promise<void>): void {
+    if (click.detail > 1) return; // during a double click, the next row may move under the pointer
+    setHasFailed(false);
+    request().catch(() => setHasFailed(true));
+  }
   return (
     <section>
       <h1>Where you are logged in</h1>
@@ -18,14 +25,15 @@ export function Devices() {
             {is_current ? (
               <i>this one</i>
             ) : (
-              <button className="quiet" onClick={() => signOut(id)}>
+              <button className="quiet" onClick={(click) => logOut(click, () => signOut(id))}>
                 Log out
               </button>
             )}
           </li>
         ))}
       </ul>
-      <button onClick={signOutEverywhere}>Log out everywhere</button>
+      <button onClick={(click) => logOut(click, signOutEverywhere)}>Log out everywhere</button>
+      {hasFailed && <p role="alert">The logout failed, so you may still be logged in. Please try again.</p>}
     </section>
   );
 }
