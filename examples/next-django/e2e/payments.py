@@ -24,7 +24,7 @@ PAYING, FREE = ("professional",) * 2, ("free",) * 2  # in the database, and in t
 
 class Team:
     def __init__(self, customer: str, plan: str = "professional") -> None:
-        self.tenant = Tenant.objects.create(customer=customer, plan=plan)
+        self.tenant = Tenant.objects.create(name="Engines", customer=customer, plan=plan)
         self.user = User.objects.create(subject=uuid4().hex, tenant=self.tenant)
         self.token = self.log_in(self.tenant.pk)
 
@@ -127,7 +127,7 @@ class PaymentTests(unittest.TestCase):
         self.assertEqual(team.state(), ("", FREE))
 
     def test_a_team_change_ends_only_the_sessions_with_the_old_id(self) -> None:
-        team, new = Team(""), Tenant.objects.create()
+        team, new = Team(""), Tenant.objects.create(name="Looms")
         others = [team.log_in(new.pk), team.log_in(None)]
         team.user.tenant = new
         team.user.save()

@@ -2,7 +2,8 @@ from uuid import UUID
 
 from django.shortcuts import get_object_or_404
 from rest_framework import serializers
-from rest_framework.decorators import api_view
+from rest_framework.decorators import api_view, permission_classes
+from rest_framework.permissions import IsAuthenticated
 from rest_framework.request import Request
 from rest_framework.response import Response
 
@@ -17,23 +18,27 @@ class Onboarding(serializers.Serializer):
 
 
 @api_view(["GET"])
+@permission_classes([IsAuthenticated])
 def me(request: Request) -> Response:
     return Response({"email": request.user.email, "tenant_id": request.user.tenant_id})
 
 
 @api_view(["POST"])
+@permission_classes([IsAuthenticated])  # every login calls this, even the first
 def sync(request: Request) -> Response:
     update_sessions(request.user)
     return Response({})
 
 
 @api_view(["POST"])
+@permission_classes([IsAuthenticated])
 def onboarding(request: Request) -> Response:
     form = Onboarding(data=request.data)
     form.is_valid(raise_exception=True)
-    Tenant.objects.filter(pk=request.user.tenant_id).update(name=form.validated_data["name"])
-    update_team(request.user.tenant_id)
-    return Response({})
+    name, team = form.validated_data["name"], Tenant.objects.filter(pk=request.user.tenant_id)
+    is_saved = team.filter(name__in=["", name]).update(name=name)  # a retry succeeds, but a renaming doesn't
+    update_team(request.user.tenant_id)  # in either case, because an earlier attempt may have failed here
+    return Response({}) if is_saved else Response({"detail": "This team already has a name."}, status=409)
 
 
 @api_view(["GET"])

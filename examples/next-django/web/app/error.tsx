@@ -6,8 +6,8 @@ export default function Failure(): ReactNode {
   return (
     <section className="card">
       <h1>Something went wrong</h1>
-      <p>Please try again in a moment.</p>
-      <button onClick={() => location.reload()}>Try again</button>
+      <p>Please try again in a moment. If you were logging out, you may still be logged in.</p>
+      <button onClick={() => location.reload()}>Reload</button>
     </section>
   );
 }

@@ -2,6 +2,7 @@ import { revalidatePath } from "next/cache";
 import { redirect } from "next/navigation";
 import type { ReactNode } from "react";
 import { devices, protect, signOut, signOutDevice } from "@/lib/session";
+import { SingleClickForm } from "./form";
 
 async function logOutDevice(form: FormData): Promise<void> {
   "use server";
@@ -20,7 +21,7 @@ async function logOutEverywhere(): Promise<never> {
 export default async function Devices(): Promise<ReactNode> {
   await protect({ returnTo: "/devices" });
   return (
-    <form className="card" action={logOutDevice}>
+    <SingleClickForm className="card" action={logOutDevice}>
       <h1>Your devices</h1>
       <ul>
         {(await devices()).map(({ id, device, is_current }) => (
@@ -33,6 +34,6 @@ export default async function Devices(): Promise<ReactNode> {
         ))}
       </ul>
       <button formAction={logOutEverywhere}>Log out everywhere</button>
-    </form>
+    </SingleClickForm>
   );
 }

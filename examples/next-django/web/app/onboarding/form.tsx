@@ -5,18 +5,19 @@ import { useActionState, type ReactNode } from "react";
 
 export function TeamForm(): ReactNode {
   const { updateSession } = useSession();
-  const [problem, save, isSaving] = useActionState(async (_: string, body: FormData) => {
+  const [{ name, hasFailed }, save, isSaving] = useActionState(async (_: unknown, body: FormData) => {
     const response = await fetch("/api/onboarding/", { method: "POST", body }).catch(() => null);
     await updateSession(); // reads what Django has written, and renders the page again
-    return response?.ok ? "" : "The name wasn't saved. Please try again.";
-  }, "");
+    return { name: String(body.get("name")), hasFailed: !response?.ok }; // React resets the field to this name
+  }, { name: "", hasFailed: false });
   return (
     <form className="card" action={save}>
       <h1>Welcome aboard</h1>
       <label>
-        What is your team called? <input name="name" required pattern=".*\S.*" maxLength={100} autoFocus />
+        What is your team called?
+        <input name="name" defaultValue={name} required pattern=".*\S.*" maxLength={100} autoFocus />
       </label>
-      {problem && <p role="alert">{problem}</p>}
+      {hasFailed && <p role="alert">We couldn't finish setting up your team. Please try again.</p>}
       <button disabled={isSaving}>Create team</button>
     </form>
   );

@@ -18,8 +18,9 @@ async function upgrade(): Promise<never> {
 
 export default async function Dashboard({ params }: PageProps<"/tenant/[id]/dashboard">): Promise<ReactNode> {
   const id = encodeURIComponent((await params).id);
-  const { data } = await protect({ returnTo: `/tenant/${id}/dashboard` });
+  const { tenant_id, data } = await protect({ returnTo: `/tenant/${id}/dashboard` });
   if (data.needs_onboarding) redirect("/onboarding");
+  if (tenant_id && tenant_id !== id) redirect(`/tenant/${tenant_id}/dashboard`); // the URL may be a former user's
   const team = await django<Team>("GET", `/api/tenants/${id}/dashboard/`);
   return (
     <>

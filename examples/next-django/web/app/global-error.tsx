@@ -1,0 +1,21 @@
+"use client";
+
+import type { ReactNode } from "react";
+import Failure from "./error";
+import "./style.css";
+
+/** Replaces the root layout, which throws while no node can respond. error.tsx covers only what is inside it. */
+export default function GlobalError(): ReactNode {
+  return (
+    <html lang="en">
+      <body>
+        <header>
+          <b>Harbour Coffee for Teams</b>
+        </header>
+        <main>
+          <Failure />
+        </main>
+      </body>
+    </html>
+  );
+}
