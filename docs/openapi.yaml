@@ -2480,7 +2480,7 @@ paths:
     post:
       operationId: eraseUser
       tags: [users]
-      summary: Erase a user.
+      summary: Erase users.
       description: |
         Needs an operator key and feature level 6. Logs the user out everywhere, in all tenants, and deletes their events, login history, and
         the items they own in any namespace. Only the time of the logout stays. If `done` is false, repeat the request.
@@ -2488,6 +2488,9 @@ paths:
 
         If the ID occurs both in a tenant that has or had its own key and elsewhere, it may be several people. The request then fails with
         409 `change_refused`, unless it has `tenant_id` or `all_tenants`.
+
+        To erase up to 100 users at once, send `user_ids`. The response then has `users`, with one result for each, in the same order. A user whose
+        ID is invalid or may be several people is skipped, and gets `code` and `detail` instead. Each user has an entry in the audit trail.
       x-codeSamples:
         - lang: Shell
           source: |
@@ -2502,10 +2505,10 @@ paths:
           application/json:
             schema:
               type: object
-              required: [user_id]
               additionalProperties: false
               properties:
-                user_id: {type: string, maxLength: 256, description: "The user's ID."}
+                user_id: {type: string, maxLength: 256, description: "The user's ID. Required, unless you send `user_ids`."}
+                user_ids: {type: array, minItems: 1, maxItems: 100, uniqueItems: true, items: {type: string}, description: "Several users, instead of `user_id` and `owners`."}
                 owners: {type: [array, "null"], maxItems: 16, items: {type: string}, description: The person's other IDs as an owner of items.}
                 tenant_id: {type: string, minLength: 1, maxLength: 256, description: "Only the sessions and events of this tenant. Earlier login JWTs then keep working."}
                 namespaces: {type: array, minItems: 1, items: {type: string}, description: "Only the items in these namespaces. With `tenant_id`, the default is those that only this tenant's keys have."}
@@ -2521,7 +2524,8 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [sessions, items, events, tenants, done]
+                if: {not: {required: [users]}}
+                then: {required: [sessions, items, events, tenants, done]}
                 additionalProperties: false
                 properties:
                   sessions: {type: integer, minimum: 0}
@@ -2535,6 +2539,7 @@ paths:
                   separate_tenants: {type: array, items: {type: string}, description: "Only in a dry run, if the ID may be several people: the tenants with their own keys in which it occurs."}
                   done: {type: boolean}
                   missing: {type: array, items: {type: string}, description: "Only after 14 seconds: nodes that may still accept the sessions, for at most `max_staleness`."}
+                  users: {type: array, items: {type: object}, description: "The only field in the response to `user_ids`. Each result has the fields above, or `code` and `detail`."}
         default: {$ref: "#/components/responses/Problem"}
   /cluster/sweep/:
     post:

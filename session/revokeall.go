@@ -1,5 +1,7 @@
 package session
 
+import "cmp"
+
 // Selection selects sessions by their tenant and the time of their creation. The zero value selects all sessions.
 type Selection struct {
 	TenantID string
@@ -70,8 +72,21 @@ type EraseUser struct {
 // Limited reports whether the erasure may leave something of the user.
 func (e *EraseUser) Limited() bool { return e.TenantID != "" || len(e.Namespaces) > 0 }
 
-// MaxErasedOwners limits EraseUser.Owners.
-const MaxErasedOwners = 16
+// ValidErasedUser returns an error if a text can't be EraseUser.UserID.
+func ValidErasedUser(id string) error {
+	if id == "" {
+		return ErrInvalidRequest.With("the user ID is missing")
+	}
+	return cmp.Or(NoCredential("user_id", id), ValidUserID(id))
+}
+
+const (
+	// MaxErasedOwners limits EraseUser.Owners.
+	MaxErasedOwners = 16
+	// MaxErasedUsers limits the users of one request. They share one second in which webhooks can report their logouts, and a
+	// receiver that takes 100 ms gets about 150 events in that time.
+	MaxErasedUsers = 100
+)
 
 // Erased describes what EraseUser has deleted. Its lists are sorted.
 type Erased struct {

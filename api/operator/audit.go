@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
@@ -26,8 +28,12 @@ func (s *Server) HandleAudited(c *request.Call, entry session.AuditEntry) error 
 		err = check(c)
 	}
 	rejected := err != nil || c.Route.NeedsOperator() && !c.IsOperator()
+	var targets []string
 	if !rejected {
-		if err := s.auditFirst(c, entry); err != nil {
+		if list := c.Route.Audit.Targets; list != nil {
+			targets = list(c)
+		}
+		if err := forTargets(entry, targets, func(_ int, one session.AuditEntry) error { return s.auditFirst(c, one) }); err != nil {
 			return notAudited(err)
 		}
 	}
@@ -37,10 +43,29 @@ func (s *Server) HandleAudited(c *request.Call, entry session.AuditEntry) error 
 	if late := lateEntryOf(c); late != nil && !late.written {
 		s.LateAudit.Add(entry)
 	}
-	if err != nil && (!rejected || c.MayNote(cmp.Or(entry.Key, entry.UserID)+" "+entry.Action)) {
-		s.auditFailure(c, entry, err)
+	if !rejected || err != nil && c.MayNote(cmp.Or(entry.Key, entry.UserID)+" "+entry.Action) {
+		_ = forTargets(entry, targets, func(i int, one session.AuditEntry) error {
+			if reason := cmp.Or(c.Skipped[i], err); reason != nil {
+				s.auditFailure(c, one, reason)
+			}
+			return nil
+		})
 	}
 	return err
+}
+
+// forTargets calls "write" with a copy of the entry for each target, all at once. Without targets, it passes the entry itself.
+func forTargets(entry session.AuditEntry, targets []string, write func(position int, entry session.AuditEntry) error) error {
+	if len(targets) == 0 {
+		return write(0, entry)
+	}
+	var writers errgroup.Group
+	for i, target := range targets {
+		one := entry
+		one.Target = auditedTarget(target)
+		writers.Go(func() error { return write(i, one) })
+	}
+	return writers.Wait()
 }
 
 // remedyAuditTimeout is how long a remedy for a sick leader waits for its audit entry.

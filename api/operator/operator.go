@@ -85,10 +85,10 @@ type Sessions interface {
 
 // Admin makes and records the changes that need an operator.
 type Admin interface {
-	// RevokeAll ends the selected sessions of all users, and EraseUser deletes what is stored about a person. Neither checks the
+	// RevokeAll ends the selected sessions of all users, and EraseUsers deletes what is stored about people. Neither checks the
 	// caller's rights.
 	RevokeAll(ctx context.Context, r session.RevokeAll) (session.RevokedAll, error)
-	EraseUser(ctx context.Context, e session.EraseUser) (session.Erased, error)
+	EraseUsers(ctx context.Context, requests []session.EraseUser) ([]session.Erased, error)
 	// Audit adds an entry. It returns session.ErrUpgradePending while a member runs a release without the audit trail.
 	Audit(ctx context.Context, a session.AuditEntry) error
 	// ListAudit returns entries, the oldest first.

@@ -1,13 +1,19 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
+	"fmt"
+	"io"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
 	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -121,6 +127,26 @@ func TestEraseUser_SkipsAnIDOfSeveralPeople(t *testing.T) {
 		}
 	}
 
+	tokens["bystander"], tokens["listed"] = n.logIn(keys["shop"], `{"user_id":"bystander"}`), n.logIn(keys["shop"], `{"user_id":"listed"}`)
+	for _, body := range []string{
+		`[]`, `["bystander","bystander"]`, `["bystander"],"user_id":"listed"`, `["bystander"],"owners":["7"]`, `["bystander"],"namespaces":[""]`,
+		`["bystander"` + strings.Repeat(`,""`, session.MaxErasedUsers) + `]`,
+	} {
+		if status := erase(`{"user_ids":` + body + `}`); status != http.StatusBadRequest {
+			t.Errorf("%s: status %d", body, status)
+		}
+	}
+	got := n.Ask("POST", "/cluster/users/erase/", "Bearer "+n.Cluster.Operator, `{"user_ids":["items","","listed"]}`)
+	inOrder := regexp.MustCompile(`(?s)change_refused.*invalid_request.*"sessions": ?1`)
+	if !inOrder.MatchString(got.Body) || !n.accepts(tokens["items"]) || !n.accepts(tokens["bystander"]) || n.accepts(tokens["listed"]) {
+		t.Errorf("a list gets %v", got)
+	}
+	for user, want := range map[string]int{"listed": 0, "items": 2} {
+		if trail := n.says(exitDone, strings.Fields("audit -o json --target "+user), "user.erase"); strings.Count(trail, "change_refused") != want {
+			t.Errorf("the audit trail of %s:\n%s", user, trail)
+		}
+	}
+
 	n.says(exitDone, strings.Fields("sessions revoke-user one-key")) // by a key without a tenant
 	n.says(exitDone, strings.Fields("sessions erase-user --yes one-key"), "erased")
 	n.says(exitDone, strings.Fields("sessions erase-user --yes no-keys"), "erased 3 sessions")
@@ -130,6 +156,49 @@ func TestEraseUser_SkipsAnIDOfSeveralPeople(t *testing.T) {
 		t.Errorf("with all_tenants: status %d", status)
 	}
 	n.says(exitDone, strings.Fields("audit --action user.erase"), `"all_tenants":true`)
+}
+
+func TestEraseUser_SendsAListInBatches(t *testing.T) {
+	n := startLoneNode(t)
+	node := httputil.NewSingleHostReverseProxy(must.Get(url.Parse(n.URL))(t))
+	list := filepath.Join(t.TempDir(), "list")
+	defer func(stdin *os.File) { os.Stdin = stdin }(os.Stdin)
+	for name, c := range map[string]struct {
+		users, requests int
+		earlier         bool // the node takes no lists
+	}{
+		"new": {users: session.MaxErasedUsers + 2, requests: 4},
+		"old": {users: 2, requests: 5, earlier: true},
+	} {
+		var requests atomic.Int64
+		proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			body, _ := io.ReadAll(r.Body)
+			r.Body = io.NopCloser(bytes.NewReader(body))
+			if r.URL.Path == "/cluster/users/erase/" {
+				requests.Add(1)
+			}
+			if c.earlier && bytes.Contains(body, []byte("user_ids")) {
+				http.Error(w, `{"code":"invalid_request","detail":"unknown member \"user_ids\""}`, http.StatusBadRequest)
+				return
+			}
+			node.ServeHTTP(w, r)
+		}))
+		lines, want := strings.Repeat("x", 1<<20)+"\n", "" // an invalid line doesn't hold up the others
+		for i := range c.users {
+			user := fmt.Sprintf("%s%d", name, i)
+			n.logIn(n.Cluster.Service, `{"user_id":"`+user+`"}`)
+			lines, want = lines+user+"\n", want+"erased 1 session, 0 items, and 2 events of "+user+"\n"
+		}
+		must.Do(t, os.WriteFile(list, []byte(lines), 0o600))
+		os.Stdin = must.Get(os.Open(list))(t)
+		n.says(exitFailed, strings.Fields("sessions erase-user --yes - --addr "+proxy.URL), want, "was skipped")
+		must.Do(t, os.Stdin.Close())
+		proxy.Close()
+		audited := strings.Count(n.says(exitDone, strings.Fields("audit --action user.erase")), " "+name)
+		if int(requests.Load()) != c.requests || audited != c.users {
+			t.Errorf("%s: %d requests and %d audit entries", name, requests.Load(), audited)
+		}
+	}
 }
 
 func TestSessionsVerbs_NameTheIDInAnExportedLine(t *testing.T) {

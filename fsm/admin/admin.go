@@ -36,9 +36,8 @@ type Items interface {
 	NoteEmptied(index uint64)
 }
 
-// Events lists events and histories.
+// Events reads events and histories.
 type Events interface {
-	ListEvents(context.Context, session.ListEvents) (session.EventPage, error)
 	Event(session.EventID) (*session.Event, error)
 	History(context.Context, session.ListHistory) (session.HistoryPage, error)
 }

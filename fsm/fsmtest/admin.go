@@ -29,6 +29,15 @@ func ContentsOf(t Tester, archive []byte) format.Contents {
 	return c
 }
 
+// EraseUser erases a list of one user.
+func (m *Member) EraseUser(ctx context.Context, c session.EraseUser) (session.Erased, error) {
+	got, err := m.EraseUsers(ctx, []session.EraseUser{c})
+	if err != nil {
+		return session.Erased{}, err
+	}
+	return got[0], nil
+}
+
 // Erase erases a user, which must succeed.
 func (m *Member) Erase(t *testing.T, c session.EraseUser) session.Erased {
 	t.Helper()

@@ -116,7 +116,9 @@ type AuditRule struct {
 	Action string // such as "node.remove"
 	Target string // name of the value that says what is changed
 	// Named returns the target if no value has the name that people know. It may return "".
-	Named   func(*Call) string
+	Named func(*Call) string
+	// Targets returns the targets of a call that has a list of them. Each one gets an entry of its own.
+	Targets func(*Call) []string
 	Details []string
 	// ChangedKeys records the names of the body's members, without their values.
 	ChangedKeys bool

@@ -7,11 +7,14 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
+	"strings"
 
 	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/session"
 )
 
 // EraseUser holds the flags of holdfast sessions erase-user.
@@ -32,7 +35,17 @@ func (e *EraseUser) Flags(f *settings.Flags) {
 	f.BoolVarP(&e.yes, "yes", "y", false, "don't ask for confirmation")
 }
 
-// Run erases one user after the other, and then prints what remains of them.
+// erasure is one user's part of the command.
+type erasure struct {
+	user  string
+	found operator.Erased
+	err   error // why the user is left out of the further steps
+}
+
+// errNoLists is the error of a node that takes only one user per request.
+var errNoLists = errors.New("a node runs an earlier release, so this continues with one user at a time: to speed it up, upgrade all nodes")
+
+// Run erases one batch of users after the other, and then prints what remains of them.
 func (e *EraseUser) Run(ctx context.Context, c output.Console, users []string) error {
 	if len(users) > 1 && len(e.owners) > 0 {
 		return errors.New("nothing was changed: --owner describes one person, so erase one user at a time")
@@ -41,14 +54,39 @@ func (e *EraseUser) Run(ctx context.Context, c output.Console, users []string) e
 	var faults []error
 	var unmatched []string
 	erased := false
-	for _, user := range users {
-		matched, err := e.eraseOne(ctx, c, user)
-		erased, faults = erased || matched && !e.dryRun, append(faults, err)
-		if errors.Is(err, output.ErrNotConfirmed) || ctx.Err() != nil {
+	size, rest := session.MaxErasedUsers, users
+	if !e.yes && !e.dryRun { // each user has a question
+		size = 1
+	}
+	for len(rest) > 0 {
+		batch, err := e.eraseBatch(ctx, c, rest[:min(size, len(rest))])
+		if errors.Is(err, errNoLists) {
+			fmt.Fprintf(c.Err, "holdfast: %v\n", err)
+			size = 1
+			continue
+		}
+		if err != nil {
+			if len(users) > 1 {
+				err = fmt.Errorf("stopped before the last %d of the %d users, starting with %s, and it's safe to run the command again: %w",
+					len(rest), len(users), typed(clipped(rest[0])), err)
+			}
+			faults = append(faults, err)
 			break
 		}
-		if err == nil && !matched {
-			unmatched = append(unmatched, user)
+		for _, one := range batch {
+			if one.err != nil {
+				faults = append(faults, one.err)
+				continue
+			}
+			faults = append(faults, e.report(c, one), stillAccepting(one.found.Missing))
+			if isEmpty(&one.found) {
+				unmatched = append(unmatched, one.user)
+			} else {
+				erased = !e.dryRun
+			}
+		}
+		if rest = rest[len(batch):]; len(rest) > 0 && output.IsTerminal(c.Err) {
+			fmt.Fprintf(c.Err, "holdfast: %d of %d users so far\n", len(users)-len(rest), len(users))
 		}
 	}
 	faults = append(faults, checkNearby(ctx, &e.Remote, c, unmatched, userSet{tenant: e.tenant, loggedOut: true}))
@@ -81,89 +119,175 @@ const remains = `
 Redis values and items without an owner aren't linked to a user, so delete them by key. Also check logs and webhook receivers.
 `
 
-// send asks a node to erase a user. It leaves out the limits that aren't set, because earlier releases reject them.
-func (e *EraseUser) send(ctx context.Context, query, user string, allTenants bool) (erased operator.Erased, err error) {
-	err = e.Send(ctx, http.MethodPost, "/cluster/users/erase/"+query, struct {
-		User       string   `json:"user_id"`
+// send asks a node to erase users, and returns one result for each. It leaves out the list and the limits unless they're needed,
+// because earlier releases reject them.
+func (e *EraseUser) send(ctx context.Context, r *remote.Remote, query string, users []string, allTenants bool) ([]operator.ErasedOrSkipped, error) {
+	body := struct {
+		User       string   `json:"user_id,omitempty"`
+		Users      []string `json:"user_ids,omitempty"`
 		Owners     []string `json:"owners"`
 		Tenant     string   `json:"tenant_id,omitempty"`
 		Namespaces []string `json:"namespaces,omitempty"`
 		AllTenants bool     `json:"all_tenants,omitempty"`
-	}{user, e.owners, e.tenant, e.namespaces, allTenants}, &erased)
-	return erased, err
+	}{"", users, e.owners, e.tenant, e.namespaces, allTenants}
+	var list operator.ErasedList
+	var response any = &list
+	if len(users) == 1 {
+		list.Users = []operator.ErasedOrSkipped{{Erased: &operator.Erased{}}}
+		body.User, body.Users, response = users[0], nil, list.Users[0].Erased
+	}
+	err := r.Send(ctx, http.MethodPost, "/cluster/users/erase/"+query, body, response)
+	if rejected, responded := errors.AsType[*remote.Rejection](err); responded && strings.Contains(rejected.Detail, `unknown member "user_ids"`) {
+		return nil, errNoLists
+	}
+	if err == nil && len(list.Users) != len(users) {
+		err = fmt.Errorf("the response has %d results for %d users", len(list.Users), len(users))
+	}
+	return list.Users, err
+}
+
+// sendBatch sends one request for the users who have no error yet, and passes each result to "use". It returns only errNoLists.
+// Other errors become those of the users, after the words in "outcome".
+func (e *EraseUser) sendBatch(ctx context.Context, r *remote.Remote, query string, batch []*erasure, outcome string, use func(*erasure, *operator.Erased)) error {
+	batch = slices.DeleteFunc(slices.Clone(batch), func(one *erasure) bool { return one.err != nil })
+	if len(batch) == 0 {
+		return nil
+	}
+	var users []string
+	for _, one := range batch {
+		users = append(users, one.user)
+	}
+	confirmedSeveral := len(batch) == 1 && len(batch[0].found.Separate) > 0
+	results, err := e.send(ctx, r, query, users, confirmedSeveral)
+	if errors.Is(err, errNoLists) {
+		return err
+	}
+	for i, one := range batch {
+		switch {
+		case err != nil:
+			one.err = fmt.Errorf("%s %s: %w", typed(one.user), outcome, err)
+		case results[i].Erased == nil:
+			one.err = fmt.Errorf("%s was skipped: %s", typed(one.user), output.Printable(results[i].Detail))
+		default:
+			use(one, results[i].Erased)
+		}
+	}
+	return nil
 }
 
 func isEmpty(e *operator.Erased) bool {
 	return e.Done && e.Sessions+e.Items+e.Events+e.Impersonations == 0
 }
 
-// preview returns what would be erased. If that's nothing and another user or tenant may have been meant, it returns an error.
-func (e *EraseUser) preview(ctx context.Context, user string) (operator.Erased, error) {
+// eraseBatch previews users, and erases them unless this is a dry run. An error means that the batch has yet to be done.
+func (e *EraseUser) eraseBatch(ctx context.Context, c output.Console, users []string) ([]*erasure, error) {
+	batch, err := e.preview(ctx, c, users)
+	if err != nil || e.dryRun {
+		return batch, err
+	}
+	for _, one := range batch {
+		if err := e.confirm(ctx, c, one); err != nil {
+			return nil, err
+		}
+	}
+	// As a job, the batch gets time to finish after Ctrl-C.
+	_, err = forEach(ctx, &e.Remote, c, "", 1, func(ctx context.Context, r *remote.Remote, _ output.Console, _ int) error {
+		return e.erase(ctx, r, batch)
+	})
+	return batch, err
+}
+
+// preview finds what would be erased. If that's nothing and another user or tenant may have been meant, the user gets an error.
+func (e *EraseUser) preview(ctx context.Context, c output.Console, users []string) (batch []*erasure, err error) {
+	for _, user := range users {
+		one := &erasure{user: user}
+		if err := session.ValidUserID(user); err != nil { // a huge line would make the whole request too large
+			one.err = fmt.Errorf("%s was skipped: %w", typed(clipped(user)), err)
+		}
+		batch = append(batch, one)
+	}
+	err = e.sendBatch(ctx, &e.Remote, "?dry_run", batch, "was skipped", func(one *erasure, found *operator.Erased) { one.found = *found })
+	if err != nil {
+		return nil, err
+	}
+	_, err = forEach(ctx, &e.Remote, c, "", len(batch), func(ctx context.Context, r *remote.Remote, _ output.Console, i int) error {
+		batch[i].err = e.checkMeant(ctx, r, batch[i])
+		return nil
+	})
+	return batch, err
+}
+
+// checkMeant returns the user's error after a dry run.
+func (e *EraseUser) checkMeant(ctx context.Context, r *remote.Remote, one *erasure) (err error) {
 	like := func(id string) ([]string, error) {
-		if id != user { // the search for users misses those who only own items
-			if found, err := e.send(ctx, "?dry_run", id, false); err != nil || !isEmpty(&found) {
+		if id != one.user { // the search for users misses those who only own items
+			if found, err := e.send(ctx, r, "?dry_run", []string{id}, false); err != nil || !isEmpty(found[0].Erased) {
 				return []string{id}, err
 			}
 		}
-		return usersLike(ctx, &e.Remote, id, "")
+		return usersLike(ctx, r, id, "")
 	}
-	found, err := e.send(ctx, "?dry_run", user, false)
-	if err != nil || !isEmpty(&found) {
-		return found, explainInvalid(err, user, like)
+	if one.err != nil || !isEmpty(&one.found) {
+		return explainInvalid(one.err, one.user, like)
 	}
 	if e.tenant != "" {
-		err = checkMeant(e.tenant, func(id string) ([]string, error) { return tenantsLike(ctx, &e.Remote, id) })
+		err = checkMeant(e.tenant, func(id string) ([]string, error) { return tenantsLike(ctx, r, id) })
 	}
-	return found, cmp.Or(err, checkMeant(user, like))
+	return cmp.Or(err, checkMeant(one.user, like))
 }
 
-// eraseOne reports whether it has erased anything, or would.
-func (e *EraseUser) eraseOne(ctx context.Context, c output.Console, user string) (bool, error) {
-	found, err := e.preview(ctx, user)
-	if err != nil {
-		return false, err
-	}
-	if e.dryRun {
-		return !isEmpty(&found), e.report(c, "would erase", user, &found)
-	}
-	severalPeople := len(found.Separate) > 0
+// confirm asks whether to erase a user, unless --yes is set. Only an answer can erase an ID that may be several people.
+func (e *EraseUser) confirm(ctx context.Context, c output.Console, one *erasure) error {
+	severalPeople := len(one.found.Separate) > 0
 	if severalPeople && (e.yes || !c.Interactive()) {
-		return false, fmt.Errorf("%s wasn't erased, because that ID may be several people (tenants with their own keys: %s): add --tenant-id "+
-			"to erase only one tenant's user, or run the command in a terminal without --yes to erase them all", typed(user), output.Listed(found.Separate))
+		one.err = fmt.Errorf("%s wasn't erased, because that ID may be several people (tenants with their own keys: %s): add --tenant-id "+
+			"to erase only one tenant's user, or run the command in a terminal without --yes to erase them all",
+			typed(one.user), output.Listed(one.found.Separate))
 	}
-	if !e.yes {
-		describeErased(c.Err, "this erases", user, &found)
-		question := "Erase them permanently? [yes/no] "
-		if severalPeople {
-			question = "Erase all of these people permanently? [yes/no] "
-		}
-		if err := c.Confirm(ctx, question); err != nil {
-			return false, err
-		}
+	if e.yes || one.err != nil {
+		return nil
 	}
-	var total operator.Erased
-	for !total.Done {
-		part, err := e.send(ctx, "", user, severalPeople)
-		if err != nil {
-			return false, fmt.Errorf("%s may be only partly erased, so run the command again: %w", typed(user), err)
-		}
-		total.Sessions, total.Items, total.Events = total.Sessions+part.Sessions, total.Items+part.Items, total.Events+part.Events
-		total.Done, total.Missing = part.Done, part.Missing
+	describeErased(c.Err, "this erases", one.user, &one.found)
+	if severalPeople {
+		return c.Confirm(ctx, "Erase all of these people permanently? [yes/no] ")
 	}
-	// If a node has failed halfway, the one that continued has found less.
-	found.Sessions, found.Items, found.Events = max(total.Sessions, found.Sessions), max(total.Items, found.Items), max(total.Events, found.Events)
-	found.Done, found.Missing, found.Separate = true, total.Missing, nil
-	return !isEmpty(&found), errors.Join(e.report(c, "erased", user, &found), stillAccepting(found.Missing))
+	return c.Confirm(ctx, "Erase them permanently? [yes/no] ")
 }
 
-func (e *EraseUser) report(c output.Console, verb, user string, counts *operator.Erased) error {
+// erase repeats its request until each user is erased or has an error.
+func (e *EraseUser) erase(ctx context.Context, r *remote.Remote, batch []*erasure) error {
+	totals := make(map[*erasure]operator.Erased)
+	add := func(one *erasure, part *operator.Erased) {
+		total, found := totals[one], &one.found
+		total.Sessions, total.Items, total.Events = total.Sessions+part.Sessions, total.Items+part.Items, total.Events+part.Events
+		total.Done = part.Done
+		totals[one] = total
+		// If a node has failed halfway, the one that continued has found less.
+		found.Sessions, found.Items, found.Events = max(total.Sessions, found.Sessions), max(total.Items, found.Items), max(total.Events, found.Events)
+		if part.Done {
+			found.Done, found.Missing, found.Separate = true, part.Missing, nil
+		}
+	}
+	for slices.ContainsFunc(batch, func(one *erasure) bool { return one.err == nil && !totals[one].Done }) {
+		if err := e.sendBatch(ctx, r, "", batch, "may be only partly erased, so run the command again", add); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (e *EraseUser) report(c output.Console, one *erasure) error {
 	if e.Output == output.JSON {
 		return output.WriteJSON(c.Out, struct {
 			UserID string `json:"user_id"`
 			*operator.Erased
-		}{user, counts})
+		}{one.user, &one.found})
 	}
-	describeErased(c.Out, verb, user, counts)
+	verb := "erased"
+	if e.dryRun {
+		verb = "would erase"
+	}
+	describeErased(c.Out, verb, one.user, &one.found)
 	return nil
 }
 
