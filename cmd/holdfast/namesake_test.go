@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -120,7 +121,8 @@ func TestSessions_KeepTheTenantDuringAnUpgrade(t *testing.T) {
 		{"revoke-user --email dee@x,eve@x --tenant-id lists", 503, exitFailed, pending, `{"tenant_id":"lists","user_id":"4"}{"user_id":"5"}`, "lists wasn't logged out"},
 		{"history 4 --tenant-id shop -o json", 0, exitDone, "", "", `"shop"`},
 	} {
-		sent := ""
+		var mu sync.Mutex
+		var bodies []string
 		node := func(w http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
 			rows := map[string]string{"4": dee + "," + zoe, "5": eve, "dee@x": dee, "eve@x": eve, "": dee + "," + eve}
@@ -128,7 +130,9 @@ func TestSessions_KeepTheTenantDuringAnUpgrade(t *testing.T) {
 				fmt.Fprintf(w, `{"sessions":[%s],"events":[%[1]s]}`, rows[r.FormValue("user_id")+r.FormValue("email")])
 				return
 			}
-			sent += string(body)
+			mu.Lock()
+			bodies = append(bodies, string(body))
+			mu.Unlock()
 			if strings.Contains(string(body), "tenant") {
 				responding(c.status, c.rejection)(w, r)
 				return
@@ -136,6 +140,8 @@ func TestSessions_KeepTheTenantDuringAnUpgrade(t *testing.T) {
 			fmt.Fprint(w, `{"revoked":1}`)
 		}
 		code, out, errs := verbAgainst(t, node, strings.Fields("sessions "+c.args)...)
+		slices.Sort(bodies)
+		sent := strings.Join(bodies, "")
 		if code != c.code || sent != c.sent || !strings.Contains(out+errs, c.says) || sent == "" && strings.Contains(out, "lists") {
 			t.Errorf("%s: exit code %d after sending %s: %s%s", c.args, code, sent, out, errs)
 		}

@@ -8,11 +8,14 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"os/signal"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/cli/sessionops"
+	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
@@ -130,9 +133,18 @@ func (p *program) sessionsRevokeVerb() *cobra.Command {
 					return err
 				}
 			}
+			ctx, stop := reportingStop(ctx)
+			defer stop()
 			return sessionops.Revoke(ctx, r, p.console(), given)
 		},
 	})
+}
+
+// reportingStop lets a command say how far it has come after Ctrl-C, which also ends the reader of a pipe. Call it after
+// reading standard input, because a read doesn't end with the context.
+func reportingStop(ctx context.Context) (context.Context, func()) {
+	signal.Ignore(syscall.SIGPIPE)
+	return lifecycle.Interruptible(ctx)
 }
 
 const listsOfUsers = "Pass - as USER to read user IDs from standard input, one per line. Each line is taken literally. If a line matches nobody,\n" +
@@ -172,12 +184,16 @@ func (p *program) sessionsRevokeUserVerb() *cobra.Command {
 				if err != nil {
 					return err
 				}
+				ctx, stop := reportingStop(ctx)
+				defer stop()
 				return sessionops.RevokePeople(ctx, r, p.console(), addresses, person.Name, logout)
 			}
 			users, err := sessionops.ReadUsers(args[0], os.Stdin)
 			if err != nil {
 				return err
 			}
+			ctx, stop := reportingStop(ctx)
+			defer stop()
 			return sessionops.RevokeUsers(ctx, r, p.console(), users, logout)
 		},
 	})

@@ -172,11 +172,9 @@ func (r *Remote) Send(ctx context.Context, method, path string, in, out any) err
 	for i, addr := range r.Addrs {
 		err := once.SendOne(ctx, addr, method, path, body, out)
 		rejected, responded := errors.AsType[*Rejection](err)
-		if err == nil {
-			r.prefer(i)
-		}
 		final := responded && (rejected.Status != http.StatusServiceUnavailable || rejected.Code == string(session.CodeUpgradePending))
 		if err == nil || final || ctx.Err() != nil {
+			r.Prefer(i)
 			return err
 		}
 		faults = append(faults, err)
@@ -184,8 +182,8 @@ func (r *Remote) Send(ctx context.Context, method, path string, in, out any) err
 	return output.OneLine(faults)
 }
 
-// prefer makes the next call begin with the i-th node.
-func (r *Remote) prefer(i int) { r.Addrs = slices.Concat(r.Addrs[i:], r.Addrs[:i]) }
+// Prefer makes the next call begin with the i-th node.
+func (r *Remote) Prefer(i int) { r.Addrs = slices.Concat(r.Addrs[i:], r.Addrs[:i]) }
 
 // ForOneWrite returns a copy of r whose calls of SendOne share a new Idempotency-Key.
 func (r *Remote) ForOneWrite() *Remote {

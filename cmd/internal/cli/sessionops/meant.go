@@ -172,6 +172,11 @@ func usersLike(ctx context.Context, r *remote.Remote, user, tenant string) ([]st
 	if tenant != "" {
 		query.Set("tenant_id", tenant)
 	}
+	return fullPageOfUsers(ctx, r, query)
+}
+
+// fullPageOfUsers returns the first page of user IDs, even if the node's throttle splits it.
+func fullPageOfUsers(ctx context.Context, r *remote.Remote, query url.Values) ([]string, error) {
 	var all []string
 	for {
 		ids, next, err := listUsers(ctx, r, query)
@@ -179,7 +184,7 @@ func usersLike(ctx context.Context, r *remote.Remote, user, tenant string) ([]st
 		if err != nil || next == "" || len(all) >= session.MaxListLimit {
 			return all, err
 		}
-		query.Set("cursor", next) // the throttle has shortened the page
+		query.Set("cursor", next)
 	}
 }
 

@@ -47,20 +47,32 @@ func checkNearby(ctx context.Context, r *remote.Remote, c output.Console, unmatc
 	n.findPrefixes(ctx)
 	n.findPadding(ctx)
 	n.findAddresses(ctx, unmatched)
+	meant, checked := make([][]string, len(unmatched)), make([]bool, len(unmatched))
+	_, err := forEach(ctx, r, c, "find similar users", len(unmatched), func(ctx context.Context, r *remote.Remote, _ output.Console, i int) error {
+		own := *n
+		own.r = r
+		meant[i] = own.meantBy(ctx, unmatched[i])
+		checked[i] = own.err == nil
+		return own.err
+	})
 	var faults []error
-	checked := 0
-	for _, line := range unmatched {
-		if ids := n.meantBy(ctx, line); len(ids) > 0 {
+	for i, line := range unmatched {
+		ids := meant[i]
+		for _, address := range addressesOf(line) {
+			ids = append(ids, n.usersMatching(n.addressed, ProfileFilter{Email: address})...)
+		}
+		ids = slices.DeleteFunc(session.SortedKeys(ids), func(id string) bool { return id == line })
+		if len(ids) > 0 {
 			faults = append(faults, fmt.Errorf("nothing was found for %s: did you mean %s? "+
 				"Pass that ID instead, or leave this one out if it's somebody else or was already erased", typed(clipped(line)), alternatives(ids)))
 		}
-		if n.err == nil {
-			checked++
-		}
 	}
-	if n.err != nil {
+	if first := slices.Index(checked, false); first >= 0 {
 		fmt.Fprintf(c.Err, "holdfast: couldn't check %s for similar users, starting with %s: %v\n",
-			output.Count(len(unmatched)-checked, "unmatched ID"), typed(clipped(unmatched[checked])), n.err)
+			output.Count(len(unmatched)-first, "unmatched ID"), typed(clipped(unmatched[first])), err)
+	}
+	if errors.Is(err, errInterrupted) {
+		faults = append(faults, err)
 	}
 	return errors.Join(faults...)
 }
@@ -84,12 +96,14 @@ func (n *nearby) users(ctx context.Context, query url.Values) (ids []string, nex
 }
 
 // candidates returns the users in the set whose IDs begin with a text. With "whole", the IDs must look like that text.
-func (n *nearby) candidates(ctx context.Context, text string, whole bool) []string {
+func (n *nearby) candidates(ctx context.Context, text string, whole bool) (ids []string) {
 	query := url.Values{"prefix": {text}, "whole": {strconv.FormatBool(whole)}}
 	if n.among.tenant != "" {
 		query.Set("tenant_id", n.among.tenant)
 	}
-	ids, _ := n.users(ctx, query)
+	if n.err == nil && session.ValidUserID(text) == nil {
+		ids, n.err = fullPageOfUsers(ctx, n.r, query)
+	}
 	return ids
 }
 
@@ -148,11 +162,8 @@ func addressesOf(line string) []string {
 	})
 }
 
-// meantBy returns the users whom a line may mean, sorted.
+// meantBy returns the users whose login name or ID a line may mean.
 func (n *nearby) meantBy(ctx context.Context, line string) (ids []string) {
-	for _, address := range addressesOf(line) {
-		ids = append(ids, n.usersMatching(n.addressed, ProfileFilter{Email: address})...)
-	}
 	// An ID that has a history is a user who is logged out. So 42 doesn't mean github|42, or somebody who calls themselves 42.
 	if !n.isKnown(ctx, line) {
 		ids = append(ids, n.withName(ctx, line)...)
@@ -161,7 +172,7 @@ func (n *nearby) meantBy(ctx context.Context, line string) (ids []string) {
 			ids = append(ids, n.roundedTo(ctx, part)...)
 		}
 	}
-	return slices.DeleteFunc(session.SortedKeys(ids), func(id string) bool { return id == line })
+	return ids
 }
 
 // isKnown reports whether a user in the set has this ID.

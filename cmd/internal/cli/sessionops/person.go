@@ -58,21 +58,23 @@ func RevokePeople(ctx context.Context, r *remote.Remote, c output.Console, addre
 	if err != nil {
 		return fmt.Errorf("nothing was revoked, because the search didn't finish: %w", err)
 	}
-	byTarget := make(map[target]*person)
-	var doubts []error
-	for _, address := range addresses {
-		found, err := findPerson(ctx, r, c, ProfileFilter{Email: address, Name: name}, o.Tenant, sessions)
-		switch _, doubtful := errors.AsType[doubtError](err); {
-		case doubtful:
-			doubts = append(doubts, err)
-		case err != nil:
-			return err
-		default:
-			byTarget[found.target()] = found
+	matches, doubts := make([]*person, len(addresses)), make([]error, len(addresses))
+	_, err = forEach(ctx, r, c, "look up", len(addresses), func(ctx context.Context, r *remote.Remote, c output.Console, i int) (err error) {
+		matches[i], err = findPerson(ctx, r, c, ProfileFilter{Email: addresses[i], Name: name}, o.Tenant, sessions)
+		if _, doubtful := errors.AsType[doubtError](err); doubtful {
+			doubts[i], err = err, nil
 		}
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("nothing was revoked, because the search didn't finish: %w", err)
 	}
-	if len(doubts) > 0 {
-		return errors.Join(doubts...)
+	if err := errors.Join(doubts...); err != nil {
+		return err
+	}
+	byTarget, addressOf := make(map[target]*person), make(map[target]string)
+	for i, match := range matches {
+		byTarget[match.target()], addressOf[match.target()] = match, addresses[i]
 	}
 	people := slices.SortedFunc(maps.Values(byTarget), comparePeople)
 	if r.Output != output.JSON {
@@ -82,8 +84,19 @@ func RevokePeople(ctx context.Context, r *remote.Remote, c output.Console, addre
 	for _, p := range people {
 		targets = append(targets, p.target())
 	}
-	_, err = revokeEach(ctx, r, c, targets, byTarget, o)
-	return err
+	results, err := revokeEach(ctx, r, c, targets, byTarget, o)
+	var left []string
+	for i, result := range results {
+		if result.isLeft() {
+			left = append(left, addressOf[targets[i]])
+		}
+	}
+	if len(left) > 0 && len(targets) > 1 { // the whole list would now fail, because some addresses match nobody
+		return errors.Join(err, fmt.Errorf("to continue, run the command with these addresses, "+
+			"and remove any that no session has anymore: --email %s", typed(strings.Join(left, ";"))))
+	}
+	_, unsure := checkEmpty(ctx, r, c, targets, results)
+	return errors.Join(err, unsure)
 }
 
 // doubtError means that a complete search hasn't found exactly one person.

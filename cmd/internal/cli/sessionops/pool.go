@@ -18,8 +18,10 @@ const (
 	// workers is the number of a list's entries that are handled at once. More would slow down other users' logins.
 	workers = 16
 	// stopGrace is how long running jobs may continue after Ctrl-C, so that their outcome is known.
-	stopGrace = 2 * time.Second
+	stopGrace = time.Second
 )
+
+var errInterrupted = errors.New("interrupted")
 
 // A job handles the i-th entry of a list. It must use only the context, the nodes, and the console that it's given. It
 // returns an error to stop the list.
@@ -29,7 +31,7 @@ type job func(ctx context.Context, r *remote.Remote, c output.Console, i int) er
 // terminal, it first shows a progress bar with the label, unless that's empty.
 //
 // After a job's error or the end of ctx, it only finishes the jobs that are running. It returns how many entries it has
-// tried, which are the first ones, and why it stopped or couldn't print.
+// tried, which are the first ones, and why it stopped.
 func forEach(ctx context.Context, r *remote.Remote, c output.Console, label string, n int, do job) (tried int, err error) {
 	running, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
@@ -70,25 +72,26 @@ func forEach(ctx context.Context, r *remote.Remote, c output.Console, label stri
 	pool.Wait()
 	bar.Close()
 	out.flush()
-	if tried < n {
-		err = cmp.Or(err, ctx.Err())
+	switch {
+	case tried == n || err != nil:
+		return tried, err
+	case errors.Is(ctx.Err(), context.Canceled):
+		return tried, errInterrupted
 	}
-	return tried, errors.Join(err, out.err)
+	return tried, ctx.Err()
 }
 
 // orderedOutput prints the output of jobs in the list's order.
 type orderedOutput struct {
 	waiting map[int]*heldOutput // of finished jobs, by position
 	next    int
-	err     error // of the first write that failed
 }
 
 // flush prints everything that doesn't have to wait for an earlier job.
 func (o *orderedOutput) flush() {
 	for ; o.waiting[o.next] != nil; o.next++ {
 		for _, write := range *o.waiting[o.next] {
-			_, err := write.to.Write(write.text)
-			o.err = cmp.Or(o.err, err)
+			_, _ = write.to.Write(write.text) // the program reports incomplete output when the command ends
 		}
 		delete(o.waiting, o.next)
 	}

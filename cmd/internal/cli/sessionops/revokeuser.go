@@ -1,0 +1,220 @@
+package sessionops
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
+	"github.com/holdfastdb/holdfast/cmd/internal/output"
+	"github.com/holdfastdb/holdfast/session"
+)
+
+// Logout holds the options of `sessions revoke-user`.
+type Logout struct {
+	Tenant     string // limits a user ID to this tenant, or picks one of the people whom a search has found
+	Wait       bool
+	Namespaces []string // in which the user's items are deleted too, or "none"
+}
+
+// RevokeUsers logs each user out everywhere, and says which IDs had no sessions.
+func RevokeUsers(ctx context.Context, r *remote.Remote, c output.Console, users []string, o Logout) error {
+	explainPaste(c.Err, users, "pass the list to --email instead")
+	var targets []target
+	for _, user := range users {
+		targets = append(targets, target{User: user, Tenant: o.Tenant})
+	}
+	results, err := revokeEach(ctx, r, c, targets, nil, o)
+	if slices.ContainsFunc(results, loggedOut.isLeft) {
+		if len(users) > 1 {
+			err = errors.Join(err, errors.New("it's safe to run the command again with the same list"))
+		}
+		return err
+	}
+	unmatched, doubts := checkEmpty(ctx, r, c, targets, results)
+	if len(unmatched) > 0 {
+		fmt.Fprintln(c.Err, "holdfast: USER is a user ID; to log someone out by email address or login name, use --email or --name")
+	}
+	err = errors.Join(err, doubts, checkNearby(ctx, r, c, unmatched, userSet{tenant: o.Tenant}))
+	sayUnmatched(c, "sessions", o.Tenant, unmatched, users)
+	return err
+}
+
+// loggedOut is the result of one user's logout.
+type loggedOut struct {
+	empty bool // nothing was revoked or deleted, so another user may have been meant
+	owns  bool // the user still has items
+	err   error
+}
+
+// isLeft reports whether the logout wasn't tried, or failed for a reason that also concerns the rest of the list.
+func (l loggedOut) isLeft() bool {
+	unsent, ok := errors.AsType[unsentError](l.err)
+	if rejected, responded := errors.AsType[*remote.Rejection](unsent.error); responded {
+		return rejected.Status != http.StatusBadRequest && rejected.Code != string(session.CodeUpgradePending)
+	}
+	return ok
+}
+
+// revokeEach logs out the users, and stops when no node can end sessions. If a search has found the users, "found" has
+// its results.
+func revokeEach(ctx context.Context, r *remote.Remote, c output.Console, users []target, found map[target]*person, o Logout) ([]loggedOut, error) {
+	results := slices.Repeat([]loggedOut{{err: unsentError{errInterrupted}}}, len(users))
+	named := len(users) > 1 && r.Output != output.JSON
+	tried, _ := forEach(ctx, r, c, "log out", len(users), func(ctx context.Context, r *remote.Remote, c output.Console, i int) error {
+		if named {
+			fmt.Fprintf(c.Out, "%s: ", typed(users[i].User))
+		}
+		results[i] = revokeUser(ctx, r, c, users[i], found[users[i]], o)
+		if _, unsent := errors.AsType[unsentError](results[i].err); unsent && named {
+			fmt.Fprintln(c.Out, "failed")
+		}
+		if results[i].isLeft() {
+			return results[i].err
+		}
+		return nil
+	})
+	if len(users) == 1 {
+		return results, results[0].err
+	}
+	names, faults := make([]string, tried), make([]error, tried)
+	for i := range tried {
+		names[i], faults[i] = typed(users[i].User), results[i].err
+	}
+	faults = groupByFault(names, faults)
+	if tried < len(users) {
+		faults = append(faults, fmt.Errorf("stopped early, and didn't try %s: from %s to the end of the list",
+			output.Count(len(users)-tried, "user"), users[tried]))
+	}
+	return results, errors.Join(faults...)
+}
+
+// checkEmpty returns the users who had nothing, and an error for each who may stand for somebody else. It runs after all
+// logouts, which must not wait for its searches: nodes throttle those.
+func checkEmpty(ctx context.Context, r *remote.Remote, c output.Console, users []target, results []loggedOut) (unmatched []string, err error) {
+	var empty []int // positions in both lists
+	for i, result := range results {
+		if result.empty {
+			empty = append(empty, i)
+		}
+	}
+	doubts := make([]error, len(empty))
+	tried, _ := forEach(ctx, r, c, "check IDs", len(empty), func(ctx context.Context, r *remote.Remote, _ output.Console, i int) (failed error) {
+		who := users[empty[i]]
+		doubts[i] = checkMeant(who.User, func(id string) (ids []string, _ error) {
+			ids, failed = usersLike(ctx, r, id, who.Tenant)
+			return ids, failed
+		})
+		return failed
+	})
+	if tried < len(empty) {
+		stopped := fmt.Errorf("the logouts have finished, but the check for typos stopped at %s, with %s left",
+			users[empty[tried]], output.Count(len(empty)-tried, "unmatched ID"))
+		return nil, errors.Join(append(doubts, stopped)...)
+	}
+	for i, at := range empty {
+		if doubts[i] == nil && results[at].err == nil && !results[at].owns {
+			unmatched = append(unmatched, users[at].User)
+		}
+	}
+	return unmatched, errors.Join(doubts...)
+}
+
+// unsentError is the error of a logout that no node has confirmed.
+type unsentError struct{ error }
+
+func (e unsentError) Unwrap() error { return e.error }
+
+// explainUpgrade names the user and the ways out if the cluster can't spare other people until it's upgraded.
+func explainUpgrade(err error, who target) error {
+	rejected, ok := errors.AsType[*remote.Rejection](err)
+	switch {
+	case ok && rejected.Code == string(session.CodeUpgradePending): // the node names the ways out
+		return fmt.Errorf("%s wasn't logged out: %w", who, err)
+	case ok && strings.Contains(rejected.Detail, `unknown member "tenant_`):
+		return fmt.Errorf("%s wasn't logged out, because the node is too old to spare other tenants: "+
+			"finish the upgrade, or log out the bare user ID, which covers every tenant; %w", who, err)
+	}
+	return err
+}
+
+// revokeUser ends all sessions of a target. Its result has an error if there are none, and another tenant may have been
+// meant. With o.Wait, it also lists the nodes that already reject these sessions, and fails if a node may still accept
+// them. If a search has found the user, the JSON output includes that person.
+func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, who target, found *person, o Logout) loggedOut {
+	like := func(id string) ([]string, error) { return usersLike(ctx, r, id, who.Tenant) }
+	path := "/api/sessions/invalidate-all/"
+	if o.Wait {
+		path += "?wait=all"
+	}
+	var done struct {
+		User          string   `json:"user_id"`
+		Revoked       uint64   `json:"revoked"`
+		Tenant        string   `json:"tenant_id,omitempty"`
+		Tenants       []string `json:"tenants,omitempty"`
+		WithoutTenant bool     `json:"without_tenant,omitempty"`
+		Index         uint64   `json:"index"`
+		AppliedOn     []string `json:"applied_on"`
+		Missing       []string `json:"missing"`
+		Found         *person  `json:"found,omitempty"`
+		Deleted       uint64   `json:"deleted_items,omitempty"`
+		ownedItems
+	}
+	if err := r.Send(ctx, http.MethodPost, path, who.logoutBody(), &done); err != nil {
+		return loggedOut{err: unsentError{explainInvalid(explainUpgrade(err, who), who.User, like)}}
+	}
+	namespaces, refused := done.withoutForeign(withoutNone(o.Namespaces))
+	var mistyped error
+	if done.Revoked == 0 && found == nil {
+		mistyped = who.checkTenant(ctx, r)
+	}
+	if mistyped != nil { // the items may be anybody's
+		namespaces, done.Owned = nil, nil
+	}
+	deleted, missing, err := deleteOwned(ctx, r, who.User, namespaces)
+	if err != nil {
+		return loggedOut{err: unsentError{err}}
+	}
+	if len(missing) > 0 {
+		done.Missing = session.SortedKeys(append(done.Missing, missing...))
+	}
+	done.User, done.Tenant, done.Found, done.Deleted = who.User, who.Tenant, found, deleted
+	done.Owned = slices.DeleteFunc(done.Owned, func(name string) bool { return slices.Contains(namespaces, name) })
+	if r.Output == output.JSON {
+		if err := output.WriteJSON(c.Out, done); err != nil {
+			return loggedOut{err: err}
+		}
+	} else {
+		where := cmp.Or(inTenant(who.Tenant), inTenants(done.Tenants, done.WithoutTenant))
+		fmt.Fprintf(c.Out, "revoked %d session(s)%s\n", done.Revoked, where)
+		if len(namespaces) > 0 {
+			fmt.Fprintf(c.Out, "deleted %s in %s\n", output.Count(int(deleted), "item"), output.Listed(namespaces))
+		}
+		if o.Wait {
+			fmt.Fprintf(c.Out, "applied on: %s\n", output.Listed(done.AppliedOn))
+		}
+	}
+	if found != nil && (done.Hidden || who.Keyless || o.Tenant != "") { // the remedy's bare ID could reach other people
+		done.say(c, target{User: who.User, Tenant: found.TenantID, Keyless: who.Keyless})
+	} else {
+		done.say(c, who)
+	}
+	if mistyped != nil {
+		return loggedOut{err: mistyped}
+	}
+	result := loggedOut{empty: done.Revoked+deleted == 0, owns: len(done.Owned) > 0}
+	if o.Wait && len(done.AppliedOn)+len(done.Missing) == 0 {
+		result.err = errors.New("the sessions were revoked, but no node confirmed that it has applied the change")
+		return result
+	}
+	if len(done.Owned) > 0 && len(o.Namespaces) == 0 {
+		err = fmt.Errorf("%s may still be logged in through %s: name the namespaces that have logins in --namespaces, "+
+			"or add --namespaces none if they have only carts or other data", who, output.Listed(done.Owned))
+	}
+	result.err = errors.Join(err, refused, stillAccepting(done.Missing))
+	return result
+}
