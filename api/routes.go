@@ -52,7 +52,7 @@ func (s *Server) routeTable() []*request.Route {
 
 		{Method: "GET", Path: "/api/items/:namespace/", Handle: s.items.List, Needs: request.NeedsKey, Tenant: request.TenantItems},
 		{Method: "POST", Path: "/api/items/:namespace/", Handle: s.items.PutMany, Needs: request.NeedsKey, Tenant: request.TenantItems, Writes: true, MaxBody: items.MaxBodyBytes},
-		{Method: "DELETE", Path: "/api/items/:namespace/", Handle: s.items.DeleteOwned, Needs: request.NeedsKey, Tenant: request.TenantItems, Writes: true, Audit: &request.AuditRule{Action: "user.delete_items", Target: "?owner", Details: []string{":namespace"}, StaffOnly: true}},
+		{Method: "DELETE", Path: "/api/items/:namespace/", Handle: s.items.DeleteOwned, Needs: request.NeedsKey, Tenant: request.TenantItems, Writes: true, Audit: &request.AuditRule{Action: "user.delete_items", Target: "?owner", Details: []string{":namespace", "?all"}, StaffOnly: true}},
 		{Method: "GET", Path: "/api/items/:namespace/:key/", Handle: s.items.Get, Needs: request.NeedsKey, Batched: true, Tenant: request.TenantItems},
 		{Method: "PUT", Path: "/api/items/:namespace/:key/", Handle: s.items.Put, Needs: request.NeedsKey, Batched: true, Tenant: request.TenantItems, Writes: true},
 		{Method: "DELETE", Path: "/api/items/:namespace/:key/", Handle: s.items.Delete, Needs: request.NeedsKey, Batched: true, Tenant: request.TenantItems, Writes: true},

@@ -1418,6 +1418,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/Namespace"}
         - {name: owner, in: query, schema: {type: string, minLength: 1, maxLength: 256}, description: "Only this owner's items."}
+        - {name: values, in: query, schema: {type: boolean}, description: "Also return the items. A page then ends once its values total 1 MiB."}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 200, default: 50}, description: "The page size."}
         - {name: cursor, in: query, schema: {type: string}, description: "The `next` field of the previous page."}
         - {$ref: "#/components/parameters/Consistency"}
@@ -1438,6 +1439,19 @@ paths:
                 additionalProperties: false
                 properties:
                   keys: {type: array, items: {type: string}}
+                  values:
+                    type: array
+                    description: With `values=true`, the item of each key, in the same order. Older nodes omit this field.
+                    items:
+                      type: object
+                      required: [value, content_type, etag, ttl]
+                      additionalProperties: false
+                      properties:
+                        value: {type: string, contentEncoding: base64}
+                        content_type: {type: string}
+                        etag: {type: string}
+                        ttl: {type: integer, description: The remaining seconds.}
+                        session_id: {type: string, description: "The linked session, if any."}
                   next: {type: string, description: "Pass it with the next request to get the next page."}
         default: {$ref: "#/components/responses/Problem"}
     post:
@@ -1520,6 +1534,9 @@ paths:
       description: |
         Deletes all of an owner's items in the namespace. They all disappear at the same moment, however many there are.
         Like "log out everywhere", the call returns once no node serves them. If a node has just failed, that takes up to `--max-staleness`.
+
+        With `all=true` instead of `owner`, the call deletes every item in the namespace, and doesn't count them. Their linked sessions
+        then end in the background, with the reason `revoke_all`. Older nodes respond with 400.
       x-after: putItem
       x-codeSamples:
         - lang: Shell
@@ -1528,7 +1545,8 @@ paths:
       security: [{bearer: []}]
       parameters:
         - {$ref: "#/components/parameters/Namespace"}
-        - {name: owner, in: query, required: true, schema: {type: string, minLength: 1, maxLength: 256}}
+        - {name: owner, in: query, schema: {type: string, minLength: 1, maxLength: 256}, description: "Required without `all`."}
+        - {name: all, in: query, schema: {type: boolean}, description: "Delete all items of the namespace."}
         - {$ref: "#/components/parameters/IdempotencyKey"}
         - {$ref: "#/components/parameters/Consistency"}
         - {$ref: "#/components/parameters/ConsistencyQuery"}
@@ -1545,10 +1563,10 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [deleted, index]
+                required: [index]
                 additionalProperties: false
                 properties:
-                  deleted: {type: integer, minimum: 0, description: "The number of deleted items."}
+                  deleted: {type: integer, minimum: 0, description: "The number of deleted items; missing with `all`."}
                   missing: {type: array, items: {type: string}, description: "Only if the call took 14 seconds: the nodes that may still serve the items."}
                   index: {type: integer, minimum: 0, description: "The log index of the change."}
         default: {$ref: "#/components/responses/Problem"}

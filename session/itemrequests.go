@@ -58,6 +58,7 @@ type ListItems struct {
 	Owner       string
 	Limit       int
 	Cursor      string // only keys after this one
+	Values      bool   // also return the items
 	Consistency Consistency
 }
 
@@ -65,6 +66,8 @@ type ListItems struct {
 // the value of Next. On the last page, Next is empty.
 type ItemPage struct {
 	Keys  []string
+	Items []Item // with ListItems.Values, the item of each key
+	Now   Time
 	Next  string
 	Index Index
 }

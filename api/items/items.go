@@ -8,6 +8,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
+	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
@@ -46,6 +47,8 @@ type Store interface {
 	DeleteItem(ctx context.Context, c session.WriteItem) (session.Outcome, error)
 	// DeleteItems deletes all items of an owner in one command.
 	DeleteItems(ctx context.Context, c session.DeleteItems) (session.Outcome, error)
+	// DeleteAllItems deletes all items of a namespace in one command. It doesn't count them.
+	DeleteAllItems(ctx context.Context, namespace string, id *session.Idempotency) (session.Outcome, error)
 }
 
 // itemRequest returns the consistency of a call, and the name in its path. A call about a whole namespace has no key.
@@ -140,8 +143,12 @@ func itemHeaders(c *request.Call, v *session.ItemView) {
 // respondWithValue sends an item's value with its stored Content-Type.
 func respondWithValue(c *request.Call, v *session.ItemView) error {
 	c.Index = v.Index
-	c.SetHeader(request.HeaderContentType, cmp.Or(v.Item.ContentType, "application/octet-stream"))
+	c.SetHeader(request.HeaderContentType, contentType(&v.Item))
 	return c.Send(http.StatusOK, v.Item.Value)
+}
+
+func contentType(item *session.Item) string {
+	return cmp.Or(item.ContentType, "application/octet-stream")
 }
 
 // Get serves GET and HEAD /api/items/:namespace/:key/.
@@ -302,27 +309,61 @@ func (s *Server) List(c *request.Call) error {
 	if req.Limit, req.Cursor, err = c.Paging(); err != nil {
 		return err
 	}
+	if req.Values, err = c.Flag("values"); err != nil {
+		return err
+	}
 	page, err := s.Store.ListItems(c.Ctx, req)
 	if err != nil {
 		return err
 	}
 	c.Index = page.Index
 	body := request.AppendTexts([]byte(`{"keys":`), page.Keys)
+	if req.Values {
+		body = appendValues(append(body, `,"values":`...), &page)
+	}
 	if page.Next != "" {
 		body = request.AppendString(append(body, `,"next":`...), page.Next)
 	}
 	return c.Respond(http.StatusOK, append(body, "}\n"...))
 }
 
-// DeleteOwned serves DELETE /api/items/:namespace/?owner=. It waits for all nodes, because session stores log users out with it.
+// appendValues appends an array with what Get would return for each item of a page.
+func appendValues(dst []byte, page *session.ItemPage) []byte {
+	dst = append(dst, '[')
+	for i := range page.Items {
+		item := &page.Items[i]
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst = base64.StdEncoding.AppendEncode(append(dst, `{"value":"`...), item.Value)
+		dst = request.AppendString(append(dst, `","content_type":`...), contentType(item))
+		dst = strconv.AppendUint(append(dst, `,"etag":"\"`...), item.Version, 10)
+		dst = request.AppendInt(append(dst, `\"","ttl":`...), request.WholeSeconds(item.ExpiresAt.Sub(page.Now)))
+		if !item.Session.IsZero() {
+			dst = request.AppendString(append(dst, `,"session_id":`...), item.Session.String())
+		}
+		dst = append(dst, '}')
+	}
+	return append(dst, ']')
+}
+
+// DeleteOwned serves DELETE /api/items/:namespace/ with ?owner= or ?all. It waits for all nodes, because session stores
+// log users out with it.
 func (s *Server) DeleteOwned(c *request.Call) error {
 	_, name, err := itemRequest(c)
 	if err != nil {
 		return err
 	}
-	owner, _, err := c.Query("owner")
+	owner, hasOwner, err := c.Query("owner")
 	if err != nil {
 		return err
+	}
+	all, err := c.Flag("all")
+	if err != nil {
+		return err
+	}
+	if all && hasOwner {
+		return session.ErrInvalidRequest.With("nothing was deleted: send either the parameter owner or all=true")
 	}
 	req := session.DeleteItems{Actor: c.Actor(), Namespace: name.Namespace, Owner: StoredOwner(owner)}
 	if err := cmp.Or(c.NoIfMatch(), c.NoTenantInQuery("items have none, so name a namespace that only this tenant uses")); err != nil {
@@ -331,11 +372,24 @@ func (s *Server) DeleteOwned(c *request.Call) error {
 	if req.Idempotency, err = c.Idempotency(nil); err != nil {
 		return err
 	}
+	if all {
+		return s.deleteAll(c, req.Namespace, req.Idempotency)
+	}
 	outcome, err := s.Store.DeleteItems(c.Ctx, req)
 	if err != nil {
 		return err
 	}
 	return c.RespondCount("deleted", outcome, c.AwaitNodes(outcome.Index, false))
+}
+
+func (s *Server) deleteAll(c *request.Call, namespace string, id *session.Idempotency) error {
+	outcome, err := s.Store.DeleteAllItems(c.Ctx, namespace, id)
+	if err != nil {
+		return err
+	}
+	missing := c.AwaitNodes(outcome.Index, false)
+	c.ReportWrite(outcome.Index)
+	return c.Respond(http.StatusOK, fmt.Appendf(nil, `{"index":%d%s}`+"\n", outcome.Index.Index, missing))
 }
 
 // readOwner reads the owner of an item. The query parameter takes precedence over the header, because HTTP removes spaces

@@ -164,6 +164,44 @@ func TestOwner_ListAndDelete(t *testing.T) {
 	n.Do("GET", "/api/items/other/", "", Bearer(n.Service)).Want(200)
 }
 
+func TestList_ReturnsValuesInBoundedPages(t *testing.T) {
+	n := NewNode(t, nil)
+	key := Bearer(n.Service)
+	put := n.Do("PUT", "/api/items/sess/a", "\x00\xff", key, TTL(60), "Content-Type: image/png", "Holdfast-Login: user=ada")
+	for _, name := range []string{"b", "c", "d"} {
+		n.Do("PUT", "/api/items/sess/"+name, strings.Repeat("x", 512<<10), key, TTL(60)).Want(201)
+	}
+	values := n.Do("GET", "/api/items/sess/?values=true", "", key).Want(200).WantMember("next", "c").Get("values").([]any)
+	got := values[0].(map[string]any)
+	want := []any{3, "AP8=", "image/png", put.Header.Get("ETag"), put.Header.Get("Holdfast-Session-Id"), true}
+	if got := []any{len(values), got["value"], got["content_type"], got["etag"], got["session_id"], got["ttl"].(float64) > 0}; fmt.Sprint(got) != fmt.Sprint(want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+	if page := n.Do("GET", "/api/items/sess/", "", key).Want(200); page.Body != `{"keys":["a","b","c","d"]}`+"\n" {
+		t.Errorf("without values, got %.100s", page.Body)
+	}
+}
+
+func TestDeleteAll_EmptiesOneNamespaceOnce(t *testing.T) {
+	n := NewNode(t, nil)
+	key := Bearer(n.Service)
+	n.Do("PUT", "/api/items/sess/guest", "x", key, TTL(60)).Want(201)
+	n.Do("PUT", "/api/items/sess/login", "x", key, TTL(60), "Holdfast-Owner: ada", "Holdfast-Login: user=ada").Want(201)
+	n.Do("PUT", "/api/items/sess2/guest", "x", key, TTL(60)).Want(201)
+	for _, query := range []string{"all=false", "all=maybe", "all=true&owner=ada", "all=true&owner=", "all=true&tenant_id=shop"} {
+		n.Do("DELETE", "/api/items/sess/?"+query, "", key).WantCode(400, "invalid_request")
+	}
+	n.Do("GET", "/api/items/sess/login", "", key).Want(200)
+	for _, want := range []int{201, 200} { // the retry spares the item that was put after the first call
+		n.Do("DELETE", "/api/items/sess/?all=true", "", key, "Idempotency-Key: k").Want(200)
+		n.Do("PUT", "/api/items/sess/later", "x", key, TTL(60)).Want(want)
+	}
+	if page := n.Do("GET", "/api/items/sess/", "", key).Want(200); fmt.Sprint(page.Get("keys")) != "[later]" {
+		t.Errorf("got %s", page.Body)
+	}
+	n.Do("GET", "/api/items/sess2/guest", "", key).Want(200)
+}
+
 func TestPut_RejectsBadInput(t *testing.T) {
 	n := NewNode(t, nil)
 	put := func(body string, headers ...string) Response {

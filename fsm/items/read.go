@@ -1,6 +1,7 @@
 package items
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 
@@ -52,6 +53,9 @@ func viewItem(table fsm.Table, name session.ItemName) (is format.ItemRecord, the
 
 var errNoItem = session.ErrNotFound.With("the item does not exist")
 
+// pageBytes bounds the memory of a page with values. The page ends with the value that reaches this total.
+const pageBytes = 1 << 20
+
 // ListItems returns the keys of live items in byte order.
 func (s *Items) ListItems(ctx context.Context, l session.ListItems) (session.ItemPage, error) {
 	limit, err := session.ListLimit(l.Limit)
@@ -71,11 +75,12 @@ func (s *Items) ListItems(ctx context.Context, l session.ListItems) (session.Ite
 	if err != nil {
 		return session.ItemPage{}, err
 	}
-	var page session.ItemPage
+	page := session.ItemPage{Now: table.Now}
+	var size int
 	var own string // the last key that was read
 	var cut bool
 	page.Index, cut, err = table.Search(ctx, from, format.PrefixEnd(prefix), func(v *machine.View, key, value []byte) (bool, error) {
-		if len(page.Keys) == limit {
+		if len(page.Keys) == limit || size >= pageBytes {
 			page.Next = own
 			return false, nil
 		}
@@ -87,8 +92,14 @@ func (s *Items) ListItems(ctx context.Context, l session.ListItems) (session.Ite
 			}
 		}
 		is, there, err := v.DecodeItem(l.Namespace, value)
-		if there && is.LiveAt(table.Now) {
-			page.Keys = append(page.Keys, own)
+		if !there || !is.LiveAt(table.Now) || l.Values && s.core.EndedBySavedLogout(is.Session) {
+			return true, err
+		}
+		page.Keys = append(page.Keys, own)
+		if l.Values {
+			is.Value = bytes.Clone(is.Value) // the table's memory is valid only during the search
+			page.Items = append(page.Items, is.Item)
+			size += len(is.Value)
 		}
 		return true, err
 	})
