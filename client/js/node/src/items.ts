@@ -1,6 +1,6 @@
 import type { Answer } from "./answer.js";
 import { HoldfastError } from "./errors.js";
-import type { CallOptions, WriteOptions } from "./options.js";
+import type { CallOptions, PageOptions, WriteOptions } from "./options.js";
 import { address, agent, orNull, required, requireIfPresent, type Scope, withQuery } from "./scope.js";
 import type { ItemLogin, Items, Value } from "./surface.js";
 import { wellFormed } from "./well-formed.js";
@@ -15,8 +15,23 @@ export type Client = Pick<ItemLogin, "ip" | "userAgent">;
 /** The options of `touch` in the stores of this package. */
 export type StoreTouching = WriteOptions & { client?: Client | undefined };
 
+/** A page of keys with their items, in the same order. Older nodes omit `values`. */
+export interface ValuePage {
+  keys: string[];
+  /** `value` is in base64. */
+  values?: { value: string; content_type: string; etag: string; ttl: number; session_id?: string }[];
+  next?: string;
+}
+
+/** The items of a namespace, with the calls that only the stores of this package use. */
+export interface StoreItems extends Items {
+  keys(options?: PageOptions & { owner?: string; values?: "true" | undefined }): Promise<ValuePage>;
+  /** Deletes all items in one step. Returns false, and deletes nothing, if the node is too old for that. */
+  deleteAll(): Promise<boolean>;
+}
+
 /** Returns the items of one namespace. */
-export function itemsOf(scope: Scope, namespace: string): Items {
+export function itemsOf(scope: Scope, namespace: string): StoreItems {
   const all = `/api/items/${segment(namespace)}/`;
   const at = (key: string): string => `${all}${segment(key)}/`;
   return {
@@ -63,14 +78,19 @@ export function itemsOf(scope: Scope, namespace: string): Items {
       return answer.json<{ value: number }>().value;
     },
     async keys(filter = {}) {
-      const { owner, limit, cursor, ...options } = requireIfPresent(filter, "owner");
-      return (await scope.read(withQuery(all, { owner, limit, cursor }), options)).json();
+      const { owner, limit, cursor, values, ...options } = requireIfPresent(filter, "owner");
+      return (await scope.read(withQuery(all, { owner, limit, cursor, values }), options)).json();
     },
     async deleteOwned(owner, options = {}) {
       const answer = await scope.write("DELETE", withQuery(all, { owner: required("owner", owner) }), options);
       const { deleted, missing } = answer.json<{ deleted: number; missing?: string[] }>();
       scope.transport.warnings.unconfirmed(missing);
       return { deleted, index: answer.index! };
+    },
+    async deleteAll() {
+      const answer = await orNull(scope.write("DELETE", `${all}?all=true`, {}), "invalid_request");
+      scope.transport.warnings.unconfirmed(answer?.json<{ missing?: string[] }>().missing);
+      return answer !== null;
     },
   };
 }

@@ -1,8 +1,8 @@
-import { nodeCrypto } from "../builtins.js";
+import { afterThisTurn, nodeCrypto } from "../builtins.js";
 import { HoldfastError } from "../errors.js";
 import { Holdfast, serviceKeyOf, warnWith } from "../holdfast.js";
-import type { Client, StoreReading, StoreTouching } from "../items.js";
-import type { Items, SetOptions, Value } from "../surface.js";
+import type { Client, StoreItems, StoreReading, StoreTouching, ValuePage } from "../items.js";
+import type { Item, Items, SetOptions, Value } from "../surface.js";
 import type { Request } from "../transport.js";
 import type { StoreOptions } from "./options.js";
 import { Seal, utf8 } from "./seal.js";
@@ -26,6 +26,15 @@ export interface Text {
   /** The id of the linked session. */
   sessionId?: string | undefined;
 }
+
+/** An item of a list. `found` is null if no secret decrypts it. */
+export interface Listed<Found> {
+  name: Name;
+  found: Found | null;
+}
+
+/** The most keys that a node returns at once. It also bounds the concurrent calls for a page. */
+const pageSize = 200;
 
 /** The maximum size of an item. Below feature level 9, it's 64 KiB. */
 export const mostBytes: number = 512 * 1024;
@@ -53,7 +62,7 @@ export interface SecretSource {
  */
 export class Texts {
   readonly #holdfast: Holdfast;
-  readonly #items: Items;
+  readonly #items: StoreItems;
   readonly #options: StoreOptions;
   readonly #source: SecretSource | undefined;
   readonly #reading: StoreReading;
@@ -61,7 +70,7 @@ export class Texts {
   /** If `source` is given, the values contain tokens, and cannot be stored without a secret. */
   constructor(framework: string, options: StoreOptions, source?: SecretSource) {
     this.#holdfast = options.holdfast ?? new Holdfast({ transport: options.transport });
-    this.#items = this.#holdfast.items(options.namespace ?? framework);
+    this.#items = this.#holdfast.items(options.namespace ?? framework) as StoreItems;
     this.#options = options;
     this.#source = source;
     this.#reading = { consistency: options.consistency ?? "strong", textOnly: true };
@@ -80,13 +89,7 @@ export class Texts {
   /** Returns a text, or null if it does not exist or no secret decrypts it. */
   async get(name: Name): Promise<Text | null> {
     const item = await this.#items.get(name, this.#reading);
-    const text = item && (item.contentType === sealed ? await this.#decrypt(name, item) : item.text());
-    return item && text !== null ? { text, etag: item.etag, ttl: item.ttl, sessionId: item.sessionId } : null;
-  }
-
-  /** Reports whether a text exists, even if no secret decrypts it. */
-  async has(name: Name): Promise<boolean> {
-    return !!(await this.#items.get(name, this.#reading));
+    return item && this.#open(name, item);
   }
 
   /** Stores a text, and returns its new etag. */
@@ -133,14 +136,44 @@ export class Texts {
     return (await this.#items.deleteOwned(owner)).deleted;
   }
 
+  /** Deletes all texts in one step. Returns false, and deletes nothing, if the node is too old for that. */
+  deleteAll(): Promise<boolean> {
+    return this.#items.deleteAll();
+  }
+
   /** Yields the names of all texts, or only those of one owner's texts, in pages. */
   async *names(owner?: string): AsyncGenerator<Name[], void> {
-    let cursor: string | undefined;
-    do {
-      const { keys, next } = await this.#items.keys({ ...this.#reading, ...(owner !== undefined && { owner }), cursor });
+    for await (const { keys } of this.#pages(owner)) {
       yield keys as Name[];
-      cursor = next;
-    } while (cursor !== undefined);
+    }
+  }
+
+  /** Like `names`, but also yields the texts. */
+  async *all(owner?: string): AsyncGenerator<Listed<Text>[], void> {
+    for await (const { keys, values } of this.#pages(owner, "true")) {
+      const items = values?.map(itemOf) ?? (await Promise.all(keys.map((key) => this.#items.get(key, this.#reading))));
+      const listed = (keys as Name[]).map(async (name, i) => items[i] && { name, found: await this.#open(name, items[i]) });
+      yield (await Promise.all(listed)).filter((one) => !!one);
+    }
+  }
+
+  /** Fetches the next page while the caller works on the last, so at most two pages are in memory. */
+  async *#pages(owner: string | undefined, values?: "true"): AsyncGenerator<ValuePage, void> {
+    const options = { ...this.#reading, ...(owner !== undefined && { owner }), limit: pageSize, values };
+    let page = await this.#items.keys(options);
+    while (page.next !== undefined) {
+      const next = this.#items.keys({ ...options, cursor: page.next });
+      next.catch(() => {}); // the error is thrown below, unless the caller stops first
+      await new Promise<void>((resolve) => (afterThisTurn ? afterThisTurn(resolve) : resolve())); // lets the request leave
+      yield page;
+      page = await next;
+    }
+    yield page;
+  }
+
+  async #open(name: Name, item: Item): Promise<Text | null> {
+    const text = item.contentType === sealed ? await this.#decrypt(name, item) : item.text();
+    return text === null ? null : { text, etag: item.etag, ttl: item.ttl, sessionId: item.sessionId };
   }
 
   /**
@@ -172,6 +205,12 @@ export class Texts {
     }
     return secrets.length === 0 ? undefined : new Seal(secrets);
   }
+}
+
+function itemOf({ value, content_type, etag, ttl, session_id }: NonNullable<ValuePage["values"]>[number]): Item {
+  const bytes = Buffer.from(value, "base64");
+  const link = session_id && { sessionId: session_id };
+  return { value: bytes, text: () => bytes.toString(), contentType: content_type, etag, ttl, ...link };
 }
 
 const seconds = (ttl: number): number => Math.min(Math.max(1, Math.ceil(ttl)), longestLife);

@@ -65,7 +65,11 @@ export function itemRoutes(items: KeptItems): Route[] {
       return page(call, keys, (key) => key, (keys) => ({ keys }));
     }),
     route("DELETE", "*", (call, namespace) => {
-      const keys = items.keys(namespace, call.query("owner") ?? "");
+      const owner = call.query("owner");
+      if (!owner) {
+        throw invalid("the parameter owner is missing");
+      }
+      const keys = items.keys(namespace, owner);
       const names = keys.map((key) => `${namespace}/${key}`);
       names.forEach((name) => items.links?.end(items.get(name), "everywhere"));
       items.delete(...names);

@@ -281,10 +281,10 @@ export function expressContract(open: Open): void {
     });
 
     test("counts, lists and clears sessions, also more than a page of them", async () => {
-      const users = Array.from({ length: 60 }, (_, i) => `user ${i + 10}`);
+      const users = Array.from({ length: 210 }, (_, i) => `user ${i + 100}`);
       const cookie = { originalMaxAge: null };
       await Promise.all(users.map((user) => shop.store.set(`id of ${user}`, { cookie, user } as SessionData)));
-      expect(await other.store.length()).toBe(60);
+      expect(await other.store.length()).toBe(210);
       const all = (await other.store.all()).map(({ id, user }) => [id, user]);
       expect(all.sort()).toEqual(users.map((user) => [`id of ${user}`, user]));
       expect((await other.store.ids()).sort()).toEqual(users.map((user) => `id of ${user}`));

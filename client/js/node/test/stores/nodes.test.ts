@@ -1,4 +1,6 @@
 import { Holdfast } from "@holdfast/node";
+import { HoldfastStore, type HoldfastStoreOptions } from "@holdfast/node/express-session";
+import type { SessionData } from "express-session";
 import { setTimeout as pause } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { type Cluster, startCluster } from "../../../testing/cluster.js";
@@ -25,6 +27,50 @@ describe("with real nodes", () => {
   betterAuth.betterAuthContract(open);
   linkContract(open);
   renewalContract(open);
+});
+
+describe("calls on many sessions", () => {
+  /** Returns a store with one user's sessions, and its later requests. Those that `fails` selects are rejected. */
+  async function fill(count: number, options: HoldfastStoreOptions = {}, fails = (_url: string): boolean => false) {
+    const urls: string[] = [];
+    const counting: typeof fetch = async (url, init) => {
+      urls.push(String(url));
+      return fails(String(url)) ? new Response(null, { status: 500 }) : fetch(url, init);
+    };
+    const holdfast = new Holdfast({ addresses: cluster.addresses, key: cluster.service, fetch: counting });
+    const user = crypto.randomUUID();
+    const session = (): SessionData => ({ cookie: { originalMaxAge: null }, user }) as SessionData;
+    const filler = new HoldfastStore({ holdfast: open(0), namespace: user, user: () => user, ...options });
+    await Promise.all(Array.from({ length: count }, (_, i) => filler.set(`id ${i}`, session())));
+    const store = new HoldfastStore({ holdfast, namespace: user, user: () => user, ...options });
+    return { store, urls, holdfast, user, request: { sessionID: "id 0", session: session() } as never };
+  }
+
+  test.each([undefined, "a secret"])("take one request for 200 sessions, and `clear` one for all (secret: %s)", async (secret) => {
+    const { store, urls, request } = await fill(450, { secret });
+    const sizeAndRequests = async (call: Promise<unknown[] | number>): Promise<number[]> => {
+      const result = await call;
+      return [Array.isArray(result) ? result.length : result, urls.splice(0).length];
+    };
+    expect(await sizeAndRequests(store.length())).toEqual([450, 3]);
+    expect(await sizeAndRequests(store.all())).toEqual([450, 3]);
+    expect(await sizeAndRequests(store.ids())).toEqual([450, 3]);
+    expect(await sizeAndRequests(store.devices(request))).toEqual([450, 3]);
+    expect(await sizeAndRequests(store.clear().then(() => store.length()))).toEqual([0, 2]);
+  });
+
+  test("report a failure in the middle", async () => {
+    const { store } = await fill(201, {}, (url) => /cursor=|all=/.test(url));
+    for (const call of ["all", "ids", "length", "clear"] as const) {
+      await expect(store[call]()).rejects.toThrow("the session store failed");
+    }
+  });
+
+  test("`clear` has ended linked sessions when it returns", async () => {
+    const { store, holdfast, user } = await fill(3, { linkSessions: true });
+    await store.clear();
+    expect((await holdfast.user(user).sessions({ consistency: "strong" })).sessions).toEqual([]);
+  });
 });
 
 /** Two visitors call `visit` repeatedly while `goOn` returns true, and then once more. Returns the number of visits. */
