@@ -19,7 +19,12 @@ type Value struct {
 	// Emptied marks a FinallyDeleted value that revoke-all deleted along with its whole namespace. The state machine
 	// can't match blinded keys against patterns, so it blocks a later write only if that write has ValueOp.Guarded set.
 	Emptied bool
+	// Omitted counts the bytes of a string, or the fields, that a read has left out; see ValuePart.
+	Omitted int
 }
+
+// Len returns the length of a string, or the number of fields or members.
+func (v *Value) Len() int { return len(v.Data) + len(v.Fields) + v.Omitted }
 
 // ValueKind is the type of a value. Kinds are stored and append-only.
 type ValueKind uint8
@@ -52,25 +57,45 @@ const (
 	MaxValueChangeBytes = MaxValueBytes + 4*MaxValueKeyBytes
 	MaxValueOps         = 1024 // in one ChangeValues; it may have as many guards
 	MaxValueReads       = 1024 // keys in one ReadValues
-	// MaxValueReadBytes limits the memory for the values of a ReadValues that is Bounded; see ReadSize.
+	// MaxValueReadBytes limits the memory for the values of a ReadValues that has a Limit; see ReadSize.
 	MaxValueReadBytes = 64 << 20
 )
 
-// ErrReadTooLarge is the error of a read that exceeds MaxValueReadBytes. Compare it with ==, because errors.Is compares only codes.
-var ErrReadTooLarge = ErrInvalidRequest.With("the values are too large for a script: at most 64 MiB are allowed, so use fewer keys")
-
-// Exceeds reports whether values of this size are too large for the read.
-func (r *ReadValues) Exceeds(size int) bool { return r.Bounded && size > MaxValueReadBytes }
+// ErrReadTooLarge is the error of a read that exceeds its Limit. Compare it with ==, because errors.Is compares only codes.
+var ErrReadTooLarge = ErrPayloadTooLarge.With("a transaction or script can read at most 64 MiB of values, so use fewer keys")
 
 // ReadSize returns about how much memory a decoded value takes.
 func (v *Value) ReadSize() int { return v.Size() + 64*len(v.Fields) }
 
+// ValuePart says what to read of a value, besides its kind, expiry, revision, and length.
+type ValuePart struct {
+	Whole           ValueKinds   // a value of these kinds is read completely
+	Fields, Members []ValueField // otherwise, only those with these names are read of a hash or a set
+}
+
+// ValueKinds is a set of kinds.
+type ValueKinds uint8
+
+// Sets of kinds.
+const (
+	Strings  ValueKinds = 1 << StringValue
+	Hashes   ValueKinds = 1 << HashValue
+	Sets     ValueKinds = 1 << MembersValue
+	AllKinds            = Strings | Hashes | Sets
+)
+
+// Has reports whether the set contains a kind.
+func (s ValueKinds) Has(k ValueKind) bool { return s&(1<<k) != 0 }
+
 // ReadValues requests the values of several keys, all from the same state.
 type ReadValues struct {
 	Namespace string
-	Keys      []string // a repeated key is read and decoded again
-	// Bounded makes the read fail with ErrReadTooLarge instead of exceeding MaxValueReadBytes.
-	Bounded bool
+	Keys      []string    // a repeated key is read and decoded again
+	Parts     []ValuePart // one for each key; nil reads whole values
+	// Limit, unless it's 0, makes the read fail with ErrReadTooLarge if the values' ReadSize is larger.
+	Limit int
+	// Measure makes such a read report the size anyway, until it exceeds MaxValueReadBytes.
+	Measure bool
 	// Strong requires that the response includes every write that was acknowledged before.
 	// Without it, only those that this node has acknowledged are certain to be included.
 	Strong bool
@@ -84,6 +109,7 @@ type ReadValues struct {
 type ValuesRead struct {
 	Values []Value
 	Now    Time
+	Size   int // the ReadSize of all values
 }
 
 // ValueOpKind says what a ValueOp does. Kinds are stored in the log and append-only.

@@ -140,6 +140,28 @@ func TestTable_ReadsNewestOfThreeLevels(t *testing.T) {
 	}
 }
 
+func TestPeek_BorrowsOnlyLargeValuesOfTheFile(t *testing.T) {
+	table, large := newTestTable(t, quiet()), string(make([]byte, maxRecentBytes))
+	put(table, map[string]string{"large": large, "small": "v", "deleted": large})
+	table.Advance(1, 1)
+	must.Do(t, table.Flush(t.Context(), 1, 1))
+	var b Batch
+	b.Put([]byte("new"), []byte(large))
+	b.Delete([]byte("deleted"))
+	table.Write(&b)
+	table.Advance(2, 1)
+	for key, want := range map[string]string{"large": large, "small": "v", "new": large, "deleted": "", "missing": ""} {
+		check := func(value []byte, borrowed bool) error {
+			if string(value) != want || (value == nil) != (want == "") || borrowed != (key == "large") {
+				t.Errorf("%s: %d bytes, borrowed: %v", key, len(value), borrowed)
+			}
+			return nil
+		}
+		must.Do(t, table.Peek([]byte(key), check))
+		must.Do(t, table.View(func(r Reader) error { return r.Peek([]byte(key), check) }))
+	}
+}
+
 func TestWrite_FullMemtableSlowsThenBlocks(t *testing.T) {
 	o := quiet()
 	o.FlushBytes = 10_000

@@ -1,6 +1,8 @@
 package redis
 
 import (
+	"slices"
+
 	"github.com/holdfastdb/holdfast/api/resp"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -16,6 +18,7 @@ type command struct {
 	arity int    // the number of arguments, the name included; -N means at least N
 	flags flags
 	keys  keyRange
+	loads session.ValueKinds // of a command that only reads: the kinds of values that it needs whole
 
 	run      func(c *conn, args [][]byte)
 	change   func(st *step) (fault string) // checks the arguments and sets st.ops, or st.transact if these arguments need it
@@ -36,6 +39,9 @@ const (
 	immediate                         // not queued after MULTI
 	noMulti                           // rejected after MULTI
 	whileSubscribed                   // allowed after SUBSCRIBE, also in RESP2
+	inParts                           // its arguments are keys, which may be split if they are too much for one request
+	namesFields                       // needs the fields of a hash that follow the key
+	namesMembers                      // needs the members of a set that follow the key
 )
 
 // step is one execution of a command that reads or changes values.
@@ -78,12 +84,30 @@ func (s *Server) prepare(st *step, cmd *command, args [][]byte) {
 	}
 }
 
-// appendKeys appends the keys of the command to the argument.
-func (st *step) appendKeys(keys []string) []string {
-	for i := st.keys.first; i > 0 && i <= st.keys.last; i += st.keys.step {
-		keys = append(keys, string(st.args[i]))
+// addKeys adds the keys of the command to a read, with what the command needs of their values.
+func (st *step) addKeys(r *session.ReadValues) {
+	part := session.ValuePart{Whole: st.cmd.loads}
+	switch {
+	case st.transact != nil, slices.ContainsFunc(st.ops, func(op session.ValueOp) bool { return len(op.Fields) > 0 }):
+		part.Whole = session.AllKinds
+	case session.ValuesGrow(st.ops):
+		part.Whole = session.Strings
+	case st.cmd.flags&namesFields != 0:
+		part.Fields = namedFields(st.args[2:])
+	case st.cmd.flags&namesMembers != 0:
+		part.Members = namedFields(st.args[2:])
 	}
-	return keys
+	for i := st.keys.first; i > 0 && i <= st.keys.last; i += st.keys.step {
+		r.Keys, r.Parts = append(r.Keys, string(st.args[i])), append(r.Parts, part)
+	}
+}
+
+func namedFields(names [][]byte) []session.ValueField {
+	fields := make([]session.ValueField, len(names))
+	for i, name := range names {
+		fields[i].Name = string(name)
+	}
+	return fields
 }
 
 func (st *step) countKeys() int {

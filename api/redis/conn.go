@@ -38,6 +38,7 @@ type conn struct {
 	watched watches
 	waits   waits
 	turn    int64 // the bytes that this connection has taken from Server.turns
+	share   share
 
 	subscriptions  []subscription
 	toldMaster     string // the master that the client knows from SENTINEL or from a message
@@ -89,10 +90,13 @@ func (c *conn) serve() {
 	}()
 	_ = c.net.SetReadDeadline(time.Now().Add(authTimeout))
 	for !c.closing {
-		if err := c.in.fill(); err != nil {
+		stop := c.timeClient()
+		err := c.in.fill()
+		if stop(); err != nil {
 			return
 		}
 		c.respond()
+		c.reserveForInput()
 		c.limitReceiving()
 	}
 }
@@ -123,7 +127,7 @@ func (c *conn) executeInput() {
 		case errors.Is(err, resp.ErrIncomplete):
 			return
 		case errors.Is(err, resp.ErrTooLarge):
-			c.reject(errTooLarge)
+			c.reject(errLongCommand)
 		case err != nil:
 			c.flush()
 			c.out.Error("ERR " + err.Error())
@@ -144,6 +148,7 @@ func (c *conn) send() {
 		c.sendBy = now.Add(2 * sendTimeout)
 		_ = c.net.SetWriteDeadline(c.sendBy)
 	}
+	defer c.timeClient()()
 	if _, err := c.net.Write(c.out.Bytes); err != nil {
 		c.closing, c.out.Muted = true, true
 	}
@@ -190,6 +195,8 @@ func (c *conn) quietBeforeClose() time.Duration {
 
 // end closes the connection. A client that was sent a last reply can still read it.
 func (c *conn) end() {
+	c.share.forInput = false
+	c.release()
 	if half, ok := c.net.(interface{ CloseWrite() error }); ok && c.closing && half.CloseWrite() == nil {
 		_ = c.net.SetReadDeadline(time.Now().Add(lingerTime))
 		_, _ = io.CopyN(io.Discard, c.net, lingerBytes)

@@ -72,7 +72,11 @@ func TestCloseRevoked_ClosesConnectionsOfRevokedKey(t *testing.T) {
 func TestLimits_OversizedCommandIsRejectedAndSkipped(t *testing.T) {
 	c := serve(t, nil).dial(t)
 	tooLarge := "(error) ERR the value or the command is too large: at most 512 KiB, 1024 changed keys and 4096 fields of hashes are allowed"
-	c.want(tooLarge, "SET", "k", strings.Repeat("x", 5<<20))
+	tooLong := "(error) ERR the value or the command is too large: a value can have 512 KiB, and a command 65536 arguments with 1 MiB " +
+		"(MGET, EXISTS, TOUCH, DEL and UNLINK: 262144 with 16 MiB)"
+	c.want(tooLong, "SET", "k", strings.Repeat("x", 5<<20))
+	c.want(tooLong, "DEL", strings.Repeat("x", 16<<20))
+	c.want(tooLong, append([]string{"DEL"}, make([]string, 1<<18)...)...)
 	c.want(tooLarge, "SET", "k", strings.Repeat("x", session.MaxValueBytes+1))
 	c.want(tooLarge, "SET", "k", strings.Repeat("x", session.MaxValueBytes+1), "GET")
 	c.want(tooLarge, "GETSET", "k", strings.Repeat("x", session.MaxValueBytes+1))
@@ -82,7 +86,7 @@ func TestLimits_OversizedCommandIsRejectedAndSkipped(t *testing.T) {
 	c.want(tooLarge, append([]string{"MSET"}, slices.Repeat([]string{"k", "v"}, session.MaxValueOps+1)...)...)
 	c.want("(error) ERR the key is too long: at most 1024 bytes are allowed", "GET", strings.Repeat("x", 1025))
 	c.want("OK", "MULTI")
-	c.want(tooLarge, "SET", "k", strings.Repeat("x", 5<<20))
+	c.want(tooLong, "SET", "k", strings.Repeat("x", 5<<20))
 	c.want("(error) EXECABORT Transaction discarded because of previous errors.", "EXEC")
 	mget := []string{"MGET"}
 	for range 40 {

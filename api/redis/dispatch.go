@@ -45,6 +45,8 @@ func (c *conn) execute(args [][]byte) {
 		c.sendAway()
 	case cmd == nil:
 		c.rejectUnknown(args)
+	case cmd.flags&inParts == 0 && isLong(args):
+		c.reject(errLongCommand)
 	case cmd.name == "exec" && len(args) > 1: // even a rejected EXEC ends the transaction
 		c.queue, c.watched = nil, nil
 		c.reject(abortedBecause + strings.TrimPrefix(wrongArity(cmd.name), "ERR "))
@@ -63,11 +65,24 @@ func (c *conn) execute(args [][]byte) {
 		failed := c.out.Errors
 		cmd.run(c, args)
 		c.busy.Store(0)
+		c.release()
 		cmd.counts.add(c.out.Errors != failed)
+	case cmd.flags&inParts != 0 && isLong(args):
+		c.flush()
+		c.executeInParts(cmd, args)
 	default:
 		c.srv.prepare(&c.pending.next, cmd, args)
 		c.add(&c.pending.next)
 	}
+}
+
+// isLong reports whether a command exceeds the limits of those that don't work in parts.
+func isLong(args [][]byte) bool {
+	size := 0
+	for _, arg := range args {
+		size += len(arg)
+	}
+	return len(args) > maxArguments || size > maxCommandBytes
 }
 
 // sendAway responds to a command on a node that is cut off, and closes the connection. No reply moves all Sentinel clients to another

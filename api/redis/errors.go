@@ -19,20 +19,34 @@ const (
 	errNotInteger    = "ERR value is not an integer or out of range"
 	errFieldNumber   = "ERR hash value is not an integer"
 	errOverflow      = "ERR increment or decrement would overflow"
-	errTooLarge      = "ERR the value or the command is too large: at most 512 KiB, 1024 changed keys and 4096 fields of hashes are allowed"
-	errLongKey       = "ERR the key is too long: at most 1024 bytes are allowed"
-	errPattern       = "ERR the pattern takes too long to match: use a shorter pattern, or fewer patterns in one transaction"
-	errNoDatabase    = "ERR DB index is out of range"
-	errAborted       = "EXECABORT Transaction discarded because of previous errors."
-	abortedBecause   = "EXECABORT Transaction discarded because of: "
-	errMaxClients    = "ERR max number of clients reached"
-	errDiskFull      = "OOM command not allowed when used memory > 'maxmemory'."
+	errTooLarge      = tooLargeBecause + changeLimits
+	errLongCommand   = tooLargeBecause + "a value can have 512 KiB, and a command 65536 arguments with 1 MiB " +
+		"(MGET, EXISTS, TOUCH, DEL and UNLINK: 262144 with 16 MiB)"
+	errLongKey     = "ERR the key is too long: at most 1024 bytes are allowed"
+	errPattern     = "ERR the pattern takes too long to match: use a shorter pattern, or fewer patterns in one transaction"
+	errNoDatabase  = "ERR DB index is out of range"
+	errAborted     = "EXECABORT Transaction discarded because of previous errors."
+	abortedBecause = "EXECABORT Transaction discarded because of: "
+	errMaxClients  = "ERR max number of clients reached"
+	errDiskFull    = "OOM command not allowed when used memory > 'maxmemory'."
 	// errLoading is the reply if there was no leader for the whole timeout. Many clients repeat the command by themselves.
 	errLoading = "LOADING Redis is loading the dataset in memory"
 	// errUnknownOutcome is the reply if the cluster has received a write and not confirmed it in time. No client repeats the
 	// command by itself after this text, because the write may take effect later.
 	errUnknownOutcome = "ERR the write was sent but not confirmed in time: it may or may not take effect, so read the key before you repeat the command"
 	errInternal       = "ERR internal error: see the log of the node"
+)
+
+const (
+	tooLargeBecause = "ERR the value or the command is too large: " // `holdfast migrate redis` looks for it
+	changeLimits    = "at most 512 KiB, 1024 changed keys and 4096 fields of hashes are allowed"
+)
+
+// Errors that name the limit that a request has hit.
+var (
+	errLargeChange  = session.ErrPayloadTooLarge.With(changeLimits)
+	errLargeRewrite = session.ErrPayloadTooLarge.With("one write can read and rewrite at most 16 MiB of values, so use fewer keys")
+	errManyKeys     = session.ErrPayloadTooLarge.With("a transaction or script can name at most 1024 keys")
 )
 
 // faultText returns the error reply for an operation that has failed, or "".
@@ -79,12 +93,13 @@ func (s *Server) storeErrorText(err error) string {
 		return errNoAuth
 	case errors.Is(err, session.ErrOutcomeUnknown):
 		return errUnknownOutcome
-	case errors.Is(err, session.ErrPayloadTooLarge):
-		return errTooLarge
 	case errors.Is(err, session.ErrDiskLow):
 		return errDiskFull
 	}
-	if known, ok := errors.AsType[*session.Error](err); ok && known.Code == session.CodeInvalidRequest {
+	switch known, ok := errors.AsType[*session.Error](err); {
+	case ok && known.Code == session.CodePayloadTooLarge:
+		return tooLargeBecause + known.Detail
+	case ok && known.Code == session.CodeInvalidRequest:
 		return "ERR " + known.Detail
 	}
 	s.cfg.Logger.Error("a redis command failed", "error", err)

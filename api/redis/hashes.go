@@ -17,47 +17,43 @@ func hashCommands() []*command {
 		}, respond: respondWithSum},
 		{name: "hincrby", arity: 4, keys: oneKey, change: changeFieldBy, respond: respondWithSum},
 		{name: "hdel", arity: -3, keys: oneKey, change: func(st *step) string {
-			op := session.ValueOp{Kind: session.DeleteFields, Key: st.key()}
-			for _, name := range st.args[2:] {
-				op.Fields = append(op.Fields, session.ValueField{Name: string(name)})
-			}
-			st.ops = []session.ValueOp{op}
+			st.ops = []session.ValueOp{{Kind: session.DeleteFields, Key: st.key(), Fields: namedFields(st.args[2:])}}
 			return ""
 		}, respond: respondWithSum},
-		{name: "hget", arity: 3, keys: oneKey, respond: ofHash(func(w *resp.Writer, st *step, v *session.Value) {
+		{name: "hget", arity: 3, keys: oneKey, flags: namesFields, respond: ofHash(func(w *resp.Writer, st *step, v *session.Value) {
 			writeField(w, v, st.args[2])
 		})},
-		{name: "hmget", arity: -3, keys: oneKey, respond: ofHash(func(w *resp.Writer, st *step, v *session.Value) {
+		{name: "hmget", arity: -3, keys: oneKey, flags: namesFields, respond: ofHash(func(w *resp.Writer, st *step, v *session.Value) {
 			w.Array(len(st.args) - 2)
 			for _, name := range st.args[2:] {
 				writeField(w, v, name)
 			}
 		})},
-		{name: "hgetall", arity: 2, keys: oneKey, respond: ofHash(func(w *resp.Writer, _ *step, v *session.Value) {
+		{name: "hgetall", arity: 2, keys: oneKey, loads: session.Hashes, respond: ofHash(func(w *resp.Writer, _ *step, v *session.Value) {
 			w.Map(len(v.Fields))
 			for _, f := range v.Fields {
 				w.String(f.Name)
 				w.Bulk(f.Data)
 			}
 		})},
-		{name: "hkeys", arity: 2, keys: oneKey, respond: ofHash(func(w *resp.Writer, _ *step, v *session.Value) {
+		{name: "hkeys", arity: 2, keys: oneKey, loads: session.Hashes, respond: ofHash(func(w *resp.Writer, _ *step, v *session.Value) {
 			w.Array(len(v.Fields))
 			for _, f := range v.Fields {
 				w.String(f.Name)
 			}
 		})},
-		{name: "hvals", arity: 2, keys: oneKey, respond: ofHash(func(w *resp.Writer, _ *step, v *session.Value) {
+		{name: "hvals", arity: 2, keys: oneKey, loads: session.Hashes, respond: ofHash(func(w *resp.Writer, _ *step, v *session.Value) {
 			w.Array(len(v.Fields))
 			for _, f := range v.Fields {
 				w.Bulk(f.Data)
 			}
 		})},
-		{name: "hexists", arity: 3, keys: oneKey, respond: ofHash(func(w *resp.Writer, st *step, v *session.Value) {
+		{name: "hexists", arity: 3, keys: oneKey, flags: namesFields, respond: ofHash(func(w *resp.Writer, st *step, v *session.Value) {
 			_, found := v.Field(string(st.args[2]))
 			w.Int(oneIf(found))
 		})},
 		{name: "hlen", arity: 2, keys: oneKey, respond: ofHash(func(w *resp.Writer, _ *step, v *session.Value) {
-			w.Int(int64(len(v.Fields)))
+			w.Int(int64(v.Len()))
 		})},
 	}
 }

@@ -112,6 +112,12 @@ func (in *input) readSocket(fd uintptr) (ready bool) {
 	return ready
 }
 
+// shrink moves the bytes to a buffer that is just large enough. They must not be in use.
+func (in *input) shrink() {
+	smaller := make([]byte, max(len(in.bytes()), bufferBytes))
+	in.buffer, in.from, in.to = smaller, 0, copy(smaller, in.bytes())
+}
+
 func (in *input) release() {
 	returnBuffer(in.buffer)
 	in.buffer, in.from, in.to = nil, 0, 0

@@ -11,10 +11,10 @@ import (
 // keyCommands are the commands for values of any kind.
 func keyCommands() []*command {
 	return []*command{
-		{name: "del", arity: -2, keys: allKeys, change: changeDelete, respond: respondWithSum},
-		{name: "unlink", arity: -2, keys: allKeys, change: changeDelete, respond: respondWithSum},
-		{name: "exists", arity: -2, keys: allKeys, respond: respondWithCount},
-		{name: "touch", arity: -2, keys: allKeys, respond: respondWithCount},
+		{name: "del", arity: -2, keys: allKeys, flags: inParts, change: changeDelete, respond: respondWithSum},
+		{name: "unlink", arity: -2, keys: allKeys, flags: inParts, change: changeDelete, respond: respondWithSum},
+		{name: "exists", arity: -2, keys: allKeys, flags: inParts, respond: respondWithCount},
+		{name: "touch", arity: -2, keys: allKeys, flags: inParts, respond: respondWithCount},
 		{name: "type", arity: 2, keys: oneKey, respond: func(w *resp.Writer, st *step) { w.Simple(kindName(st.values[0].Kind)) }},
 		{name: "rename", arity: 3, keys: twoKeys, transact: rename(false)},
 		{name: "renamenx", arity: 3, keys: twoKeys, transact: rename(true)},
@@ -86,12 +86,13 @@ func changeDeleteIf(st *step) string {
 	return ""
 }
 
-func respondWithCount(w *resp.Writer, st *step) {
-	n := int64(0)
+func respondWithCount(w *resp.Writer, st *step) { w.Int(st.existing()) }
+
+func (st *step) existing() (n int64) {
 	for i := range st.values {
 		n += oneIf(st.values[i].Kind != session.NoValue)
 	}
-	w.Int(n)
+	return n
 }
 
 // rename returns the function of RENAME, or of RENAMENX if the new name must not be in use.

@@ -11,6 +11,9 @@ import (
 const (
 	maxArguments    = 1 << 16 // of one command
 	maxCommandBytes = 1 << 20 // of all its arguments
+	// A command that works in parts may be longer.
+	maxArgumentsInParts = 1 << 18
+	maxBytesInParts     = 16 << 20
 
 	// A transaction has at most maxQueued commands with maxQueuedBytes of arguments, and watches at most maxWatched keys.
 	maxQueued      = session.MaxValueOps
@@ -72,6 +75,6 @@ const (
 )
 
 var (
-	clientLimits   = resp.Limits{Args: maxArguments, Bytes: maxCommandBytes}
+	clientLimits   = resp.Limits{Args: maxArgumentsInParts, Bytes: maxBytesInParts}
 	strangerLimits = resp.Limits{Args: 10, Bytes: 16 << 10, Strict: true}
 )

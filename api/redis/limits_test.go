@@ -2,12 +2,15 @@ package redis_test
 
 import (
 	"context"
+	"io"
 	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/holdfastdb/holdfast/api/redis"
 	"github.com/holdfastdb/holdfast/api/resp"
@@ -15,15 +18,21 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// countingStore counts the values that are read from it.
+// countingStore counts the values that are read from it, and their bytes.
 type countingStore struct {
 	redis.Store
-	read atomic.Int64
+	read, bytes atomic.Int64
+	requests    atomic.Int64 // reads that succeeded
 }
 
 func (s *countingStore) ReadValues(ctx context.Context, r session.ReadValues) (session.ValuesRead, error) {
 	s.read.Add(int64(len(r.Keys)))
-	return s.Store.ReadValues(ctx, r)
+	found, err := s.Store.ReadValues(ctx, r)
+	if err == nil {
+		s.requests.Add(1)
+		s.bytes.Add(int64(found.Size))
+	}
+	return found, err
 }
 
 // exec sends commands as a transaction, and leaves the reply to EXEC unread.
@@ -96,30 +105,133 @@ func TestTransaction_CountsEmptyArguments(t *testing.T) {
 	}
 }
 
-func TestRead_LimitsOnlyScripts(t *testing.T) {
-	s := serve(t, nil)
-	c, value := s.dial(t), make([]byte, session.MaxValueBytes)
-	exists := []string{"EXISTS"}
-	for i := range session.MaxValueReadBytes/len(value) + 1 {
-		exists = append(exists, strconv.Itoa(i))
-		op := session.ValueOp{Kind: session.SetValue, Key: strconv.Itoa(i), Data: value}
+// fill stores n strings of a size, and returns their keys.
+func (s *served) fill(t *testing.T, n, size int) (keys []string) {
+	for i := range n {
+		keys = append(keys, "a-key-that-is-as-long-as-a-session's-"+strconv.Itoa(i))
+		op := session.ValueOp{Kind: session.SetValue, Key: keys[i], Data: make([]byte, size)}
 		must.Get(s.store.ChangeValues(t.Context(), session.ChangeValues{Namespace: "n0", Ops: []session.ValueOp{op}}))(t)
 	}
-	c.want("(integer) 129", exists...)
-	c.exec(exists, []string{"INCR", "n"})
-	if got := c.next(); !strings.Contains(got, "129") {
-		t.Errorf("a transaction got %s", got)
-	}
-	release := slices.Concat([]string{"EVALSHA", "9470c810040e272ee6c579d8d4331aaf6332a7b1", "129"}, exists[1:], []string{"owner"})
-	c.want("(error) ERR "+session.ErrReadTooLarge.Detail, release...)
-	for _, key := range exists[1:] {
-		c.Send("STRLEN", key)
-	}
-	must.Do(t, c.Flush())
-	for range exists[1:] {
-		if got := c.next(); got != "(integer) 524288" {
-			t.Fatalf("got %s", got)
+	return keys
+}
+
+func with(name string, keys []string) []string { return append([]string{name}, keys...) }
+
+func TestRead_LoadsOnlyWhatItNeeds(t *testing.T) {
+	var store countingStore
+	c := serve(t, func(cfg *redis.Config) { store.Store, cfg.Store = cfg.Store, &store }).dial(t)
+	large := strings.Repeat("x", 10_000)
+	c.do("SET", "string", large)
+	c.do("HSET", "hash", "a", "1", "b", large)
+	c.do("SADD", "set", "a", large)
+	for _, row := range [][2]string{
+		{"EXISTS string hash set, TOUCH string, TYPE set, TTL set, PTTL hash", "(integer) 3, (integer) 1, set, (integer) -1, (integer) -1"},
+		{"STRLEN string, HLEN hash, SCARD set", "(integer) 10000, (integer) 2, (integer) 2"},
+		{"SISMEMBER set a, SMISMEMBER set b a, SCARD set", "(integer) 1, [(integer) 0 (integer) 1], (integer) 2"},
+		{"HGET hash a, HEXISTS hash c, MGET hash set, GET set", `"1", (integer) 0, [(nil) (nil)], (error) WRONGTYPE`},
+		{"SADD set a, SREM set b, HSET hash a 1, HDEL hash c, SETNX string v", strings.Repeat("(integer) 0, ", 4) + "(integer) 0"},
+		{"WATCH hash, MULTI, EXPIRE set 60, SCARD set, EXEC", "OK, OK, QUEUED, QUEUED, [(integer) 1 (integer) 2]"},
+		{"EXPIRE string 60, DEL string, UNLINK hash set", "(integer) 1, (integer) 1, (integer) 2"},
+	} {
+		store.bytes.Store(0)
+		if c.wantPipeline(row[0], row[1]); store.bytes.Load() > 1000 {
+			t.Errorf("%s: loaded %d bytes", row[0], store.bytes.Load())
 		}
+	}
+}
+
+func TestRead_LimitsOnlyTransactionsAndScripts(t *testing.T) {
+	var store countingStore
+	inFakeTime(t, func(cfg *redis.Config) { store.Store, cfg.Store = cfg.Store, &store }, func(t *testing.T, s *served, p *pipes) {
+		c, keys := p.dial(t), s.fill(t, 129, session.MaxValueBytes)
+		c.Client = resp.NewClient(c.Conn, 128<<20)
+		tooLarge := "(error) ERR the value or the command is too large: " + session.ErrReadTooLarge.Detail
+		c.exec(with("MGET", keys), []string{"INCR", "n"})
+		if got := c.next(); got != tooLarge {
+			t.Errorf("a transaction got %.100s", got)
+		}
+		c.want(tooLarge, slices.Concat([]string{"EVALSHA", "9470c810040e272ee6c579d8d4331aaf6332a7b1", "129"}, keys, []string{"owner"})...)
+		if store.bytes.Load() > 0 {
+			t.Errorf("the rejected commands loaded %d bytes", store.bytes.Load())
+		}
+		c.want("(integer) 129", with("EXISTS", append(keys, "n"))...)
+		for n, atomic := range map[int]bool{128: true, 129: false} {
+			store.requests.Store(0)
+			values := must.Get(c.Do(with("MGET", keys[:n])...))(t).List
+			if len(values) != n || len(values[n-1].Text) != session.MaxValueBytes || (store.requests.Load() == 1) != atomic {
+				t.Errorf("MGET of %d keys: %d values from %d requests", n, len(values), store.requests.Load())
+			}
+		}
+	})
+}
+
+// fewChanges is a store whose values are so large that a change can have only 100 of them.
+type fewChanges struct{ redis.Store }
+
+func (s fewChanges) ChangeValues(ctx context.Context, c session.ChangeValues) ([]session.ValueResult, error) {
+	if len(c.Ops) > 100 {
+		return nil, session.ErrPayloadTooLarge
+	}
+	return s.Store.ChangeValues(ctx, c)
+}
+
+func TestParts_HandleManyKeys(t *testing.T) {
+	inFakeTime(t, func(cfg *redis.Config) { cfg.Store = fewChanges{cfg.Store} }, func(t *testing.T, s *served, p *pipes) {
+		c, keys := p.dial(t), s.fill(t, 70_000, 1)
+		c.want("(error) ERR the key is too long: at most 1024 bytes are allowed", append(with("DEL", keys), strings.Repeat("k", 1025))...)
+		c.exec(with("DEL", keys[:200]))
+		if got := c.next(); !strings.Contains(got, "16 MiB") {
+			t.Errorf("a transaction got %s", got)
+		}
+		c.want("(integer) 200", with("DEL", keys[:200])...)
+		c.want("(integer) 69800", with("EXISTS", keys)...)
+		values := must.Get(c.Do(with("MGET", keys)...))(t).List
+		if len(values) != len(keys) || values[199].Kind != resp.NullKind || values[200].Text != "\x00" {
+			t.Errorf("got %d values", len(values))
+		}
+		c.want("(integer) 69800", with("UNLINK", keys)...)
+
+		reads := 0
+		s.store.Fail = func(string) error {
+			if reads++; reads > 1 {
+				return session.ErrNoLeader
+			}
+			return nil
+		}
+		if reply, err := c.Do(with("MGET", keys[:2000])...); err == nil {
+			t.Errorf("an MGET that failed halfway got %.100s", show(reply))
+		}
+	})
+}
+
+func TestBudget_SlowClientsLoseItOnlyToOthers(t *testing.T) {
+	for name, stall := range map[string]func(c *connection, keys []string){
+		"doesn't read": func(c *connection, keys []string) { c.Send(with("MGET", keys)...); _ = c.Flush() },
+		"doesn't send": func(c *connection, _ []string) {
+			_, _ = c.Write([]byte("*2\r\n$3\r\nDEL\r\n$4000000\r\n" + strings.Repeat("k", 3<<20)))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inFakeTime(t, nil, func(t *testing.T, s *served, p *pipes) {
+				c, keys := p.dial(t), s.fill(t, 120, session.MaxValueBytes)
+				stall(p.dial(t), keys)
+				stall(p.dial(t), keys)
+				synctest.Wait()
+				began := time.Now()
+				c.wantPipeline("GET "+strings.Join(keys[:3], ", GET ")+", SET k v", `", ", ", OK`)
+				if waited := time.Since(began); waited > 0 {
+					t.Errorf("small commands waited for %v", waited)
+				}
+				c.Send(with("MGET", keys[:10])...)
+				must.Do(t, c.Flush())
+				first := make([]byte, 1)
+				if must.Get(c.Read(first))(t); time.Since(began) != 10*time.Second {
+					t.Errorf("a large command waited for %v", time.Since(began))
+				}
+				time.Sleep(20 * time.Second) // nobody waits for this client
+				must.Get(io.CopyN(io.Discard, c, 10*session.MaxValueBytes))(t)
+			})
+		})
 	}
 }
 

@@ -2,6 +2,8 @@ package redis
 
 import (
 	"cmp"
+	"errors"
+	"slices"
 	"sync"
 
 	"github.com/holdfastdb/holdfast/session"
@@ -89,11 +91,18 @@ func (c *conn) flush() {
 // executePipelined executes steps and writes their replies. If the store rejects them together, it splits them,
 // because many clients send all users' commands over one connection: a login on a full disk must not fail a logout.
 func (c *conn) executePipelined(steps []step, kind access) {
-	err := c.request(steps, kind, len(steps) > 1)
+	err := c.request(steps, kind, len(steps) == 1)
 	if len(steps) > 1 && rejectsContent(err) && !c.srv.cfg.Stale() { // on a stale node, each part would wait for a leader
 		half := len(steps) / 2
 		c.executePipelined(steps[:half], kind)
 		c.executePipelined(steps[half:], kind)
+		return
+	}
+	if len(steps) == 1 && steps[0].cmd.flags&inParts != 0 && errors.Is(err, session.ErrPayloadTooLarge) {
+		cmd, args := steps[0].cmd, steps[0].args
+		clear(steps)
+		c.release()
+		c.executeInParts(cmd, args)
 		return
 	}
 	if err != nil {
@@ -109,9 +118,54 @@ func (c *conn) executePipelined(steps []step, kind access) {
 	clear(steps) // they refer to values
 }
 
-// count counts commands in the metrics, after their replies were written.
+// executeInParts executes a command whose keys are too much for one request. Each part is small, so it needs no budget, and
+// MGET sends a part's values before it reads the next ones.
+func (c *conn) executeInParts(cmd *command, args [][]byte) {
+	part, keys, streams := make([]step, 1), args[1:], cmd.loads != 0
+	var fault string
+	if slices.ContainsFunc(keys, func(key []byte) bool { return len(key) > session.MaxValueKeyBytes }) {
+		fault = errLongKey
+	}
+	st, sum, began := &part[0], int64(0), false
+	for n := session.MaxValueReads; len(keys) > 0 && fault == "" && !c.out.Muted; {
+		n = min(n, len(keys), session.MaxValueReads)
+		c.srv.prepare(st, cmd, slices.Concat(args[:1], keys[:n]))
+		err := c.request(part, st.access(), false)
+		switch {
+		case n > 1 && errors.Is(err, session.ErrPayloadTooLarge):
+			n /= 2
+			continue
+		case err != nil:
+			fault = c.srv.storeErrorText(err)
+			continue
+		case streams:
+			if !began {
+				c.out.Array(len(keys))
+			}
+			writeStringValues(&c.out, st.values)
+		default:
+			sum += st.sum() + st.existing()
+		}
+		keys, began = keys[n:], true
+		n += n/16 + 1 // the next values may be smaller
+	}
+	switch {
+	case fault != "" && streams && began: // some clients would take an error in the array for a value
+		c.send()
+		c.closing, c.out.Muted = true, true
+	case fault != "":
+		c.out.Error(fault)
+	case !streams:
+		c.out.Int(sum)
+	}
+	*st = step{cmd: cmd, failed: fault != ""}
+	c.count(part)
+}
+
+// count counts commands in the metrics, after their replies were written. It returns their share of the budget.
 func (c *conn) count(steps []step) {
 	c.busy.Store(0)
+	c.release()
 	for i := range steps {
 		if steps[i].cmd.counts.add(steps[i].failed); steps[i].failed {
 			c.noteFailed(&steps[i])
@@ -129,11 +183,12 @@ func (c *conn) executeAlone(st step) {
 	c.count(steps)
 }
 
-// request executes steps that only read or only write, and gives each its values or results.
-func (c *conn) request(steps []step, kind access, bounded bool) error {
+// request executes steps that only read or only write, and gives each its values or results. Only a request
+// that can't be split may be large, and wait for the budget.
+func (c *conn) request(steps []step, kind access, mayBeLarge bool) error {
 	switch kind {
 	case reading:
-		return c.load(steps, bounded)
+		return c.load(steps, mayBeLarge)
 	case writing:
 		return c.write(steps)
 	}
@@ -141,12 +196,13 @@ func (c *conn) request(steps []step, kind access, bounded bool) error {
 }
 
 // load reads the values of all steps.
-func (c *conn) load(steps []step, bounded bool) error {
-	keys := make([]string, 0, len(steps))
+func (c *conn) load(steps []step, mayBeLarge bool) error {
+	r := session.ReadValues{Strong: !c.srv.cfg.Local, Measure: mayBeLarge}
+	r.Keys, r.Parts = make([]string, 0, len(steps)), make([]session.ValuePart, 0, len(steps))
 	for i := range steps {
-		keys = steps[i].appendKeys(keys)
+		steps[i].addKeys(&r)
 	}
-	found, err := c.read(session.ReadValues{Keys: keys, Strong: !c.srv.cfg.Local, Bounded: bounded})
+	found, err := c.read(r)
 	if err != nil {
 		return err
 	}
@@ -167,7 +223,10 @@ func (c *conn) write(steps []step) error {
 			ops = append(ops, steps[i].ops...)
 		}
 	}
-	results, err := c.changeValues(ops)
+	if len(ops) > session.MaxValueOps {
+		return errLargeChange
+	}
+	results, err := c.changeSome(ops)
 	if err != nil {
 		return err
 	}
@@ -176,24 +235,4 @@ func (c *conn) write(steps []step) error {
 		steps[i].results, results = results[:n:n], results[n:]
 	}
 	return nil
-}
-
-// changeValues executes operations. If they exceed the limits of one change, they are split. Only DEL and UNLINK of many
-// keys do: add begins a new change for any other command.
-func (c *conn) changeValues(ops []session.ValueOp) (results []session.ValueResult, err error) {
-	for len(ops) > 0 {
-		n, size := 1, changeSize{}.plus(ops[:1])
-		for n < len(ops) {
-			if size = size.plus(ops[n : n+1]); !size.fits() {
-				break
-			}
-			n++
-		}
-		some, err := c.changeSome(ops[:n])
-		if err != nil {
-			return nil, err
-		}
-		results, ops = append(results, some...), ops[n:]
-	}
-	return results, nil
 }

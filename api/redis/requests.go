@@ -5,7 +5,6 @@ import (
 	"errors"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/resp"
@@ -47,39 +46,46 @@ func awaitSince[T any](c *conn, began time.Time, request func(context.Context) (
 	return response, err
 }
 
-// read returns values of the client's namespace. It reads a repeated key once, so the results share their data and fields. More
-// than session.MaxValueReads different keys are not read from the same state.
+// read returns values of the client's namespace, all from the same state. It reads a repeated key once, so the results share
+// their data and fields. Values beyond smallReadBytes need r.Measure, and a share of the budget.
 func (c *conn) read(r session.ReadValues) (session.ValuesRead, error) {
 	r.Namespace = c.client.namespace
 	if len(r.Keys) == 1 {
-		return c.readOnce(r)
+		return c.readOnce(r) // no value exceeds smallReadBytes
 	}
-	keys, position := r.Keys, make(map[string]int, len(r.Keys))
-	distinct := make([]string, 0, len(keys))
-	for _, key := range keys {
-		if _, repeated := position[key]; !repeated {
-			position[key], distinct = len(distinct), append(distinct, key)
-		}
-	}
-	var values []session.Value
-	all, size := session.ValuesRead{Values: make([]session.Value, len(keys))}, 0
-	for r.Keys = range slices.Chunk(distinct, session.MaxValueReads) {
-		some, err := c.readOnce(r)
-		if err != nil {
-			return all, err
-		}
-		for i := range some.Values {
-			size += some.Values[i].ReadSize()
-		}
-		if r.Exceeds(size) {
-			return all, session.ErrReadTooLarge
-		}
-		all.Now, values = some.Now, append(values, some.Values...)
-	}
+	keys, parts, most := r.Keys, r.Parts, min(len(r.Keys), session.MaxValueReads)
+	position := make(map[string]int, most)
+	r.Keys, r.Parts = make([]string, 0, most), make([]session.ValuePart, 0, most)
 	for i, key := range keys {
-		all.Values[i] = values[position[key]]
+		at, repeated := position[key]
+		if !repeated {
+			if at = len(r.Keys); at == session.MaxValueReads {
+				return session.ValuesRead{}, errManyKeys
+			}
+			position[key], r.Keys, r.Parts = at, append(r.Keys, key), append(r.Parts, session.ValuePart{})
+		}
+		p := &r.Parts[at]
+		p.Whole |= parts[i].Whole
+		p.Fields, p.Members = append(p.Fields, parts[i].Fields...), append(p.Members, parts[i].Members...)
 	}
-	return all, nil
+	r.Limit = smallReadBytes
+	found, err := c.readOnce(r)
+	for err == session.ErrReadTooLarge && r.Measure && found.Size <= session.MaxValueReadBytes {
+		r.Limit = min(found.Size+found.Size/8, session.MaxValueReadBytes) // the values may grow during the wait
+		if !c.reserve(r.Limit) {
+			return session.ValuesRead{}, session.ErrOverloaded
+		}
+		found, err = c.readOnce(r)
+	}
+	if err != nil || len(r.Keys) == len(keys) {
+		return found, err
+	}
+	distinct := found.Values
+	found.Values = make([]session.Value, len(keys))
+	for i, key := range keys {
+		found.Values[i] = distinct[position[key]]
+	}
+	return found, nil
 }
 
 func (c *conn) readOnce(r session.ReadValues) (session.ValuesRead, error) {
@@ -148,11 +154,14 @@ func mayChangeNothing(ops []session.ValueOp) bool {
 
 // try reads the keys of operations in the given way, and executes the operations on a view of their values.
 func (c *conn) try(ops []session.ValueOp, r session.ReadValues) (trial, error) {
-	r.Keys = make([]string, len(ops))
+	r.Keys, r.Parts = make([]string, len(ops)), make([]session.ValuePart, len(ops))
 	for i := range ops {
-		r.Keys[i] = ops[i].Key
+		r.Keys[i], r.Parts[i] = ops[i].Key, affectedPart(&ops[i])
 	}
 	found, err := c.read(r)
+	if err == session.ErrReadTooLarge {
+		return trial{ops: ops}, nil
+	}
 	if err != nil {
 		return trial{}, err
 	}
@@ -166,6 +175,19 @@ func (c *conn) try(ops []session.ValueOp, r session.ReadValues) (trial, error) {
 	return tried, nil
 }
 
+// affectedPart returns the part of a value that shows whether an operation changes it.
+func affectedPart(op *session.ValueOp) session.ValuePart {
+	switch {
+	case op.Kind.OnMembers():
+		return session.ValuePart{Members: op.Fields}
+	case len(op.Fields) > 0:
+		return session.ValuePart{Fields: op.Fields}
+	case op.Kind.Creates() && op.If != session.IfNoValue:
+		return session.ValuePart{Whole: session.Strings}
+	}
+	return session.ValuePart{}
+}
+
 // transact executes commands that read and change values, all at once. It tries them on a view of the current values, and
 // proposes the changes on the condition that no value has changed meanwhile. If one has, it starts again. It reports false
 // if a watched value has changed since WATCH. Before the replies, it calls begin, which may write to c.out.
@@ -173,20 +195,20 @@ func (c *conn) try(ops []session.ValueOp, r session.ReadValues) (trial, error) {
 // No reply may be sent before the changes are made, and the replies can be much larger than the values. So transact runs the
 // commands a second time to send the replies, instead of keeping them.
 func (c *conn) transact(steps []step, watched watches, begin func()) (ok bool, err error) {
-	var keys []string
+	r := session.ReadValues{Strong: true, Measure: true}
 	for i := range steps {
-		keys = steps[i].appendKeys(keys)
+		steps[i].addKeys(&r)
 	}
 	for name := range watched {
-		keys = append(keys, name.key)
+		r.Keys, r.Parts = append(r.Keys, name.key), append(r.Parts, session.ValuePart{})
 	}
+	keys := r.Keys
 	if len(keys) > session.MaxValueReads {
-		return false, session.ErrPayloadTooLarge
+		return false, errManyKeys
 	}
-	script := len(steps) == 1 && strings.HasPrefix(steps[0].cmd.name, "eval")
 	defer c.endTurn() // further attempts keep the turn, because the values would change again during another wait
 	for began, attempt := time.Now(), 0; ; attempt++ {
-		found, err := c.read(session.ReadValues{Keys: keys, Strong: true, Bounded: script})
+		found, err := c.read(r)
 		if err != nil {
 			return false, err
 		}

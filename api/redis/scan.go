@@ -140,6 +140,10 @@ func (c *conn) runKeys(args [][]byte) {
 			c.out.Error("ERR too many keys: list them with SCAN")
 			return
 		}
+		if size > smallReadBytes && !c.reserve(session.MaxValueReadBytes) {
+			c.out.Error(errLoading)
+			return
+		}
 		keys, cursor = append(keys, page...), next
 	}
 	writeStrings(&c.out, keys)

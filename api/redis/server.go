@@ -27,6 +27,7 @@ type Server struct {
 	nodes    atomic.Pointer[nodes]
 	names    masterNames
 	turns    turns
+	budget   budget
 
 	ctx      context.Context // ends when the connections must be closed at once
 	cancel   context.CancelFunc
@@ -50,6 +51,7 @@ func New(cfg Config) (*Server, error) {
 		cfg: cfg, finalKey: FinalKeys(cfg.FinalDelete),
 		commands: commandTable(), unknown: &command{name: "unknown"}, probe: &command{name: "probe"}, scripts: newScripts(),
 		started: time.Now(), conns: make(map[*conn]time.Time), turns: turns{taken: semaphore.NewWeighted(turnBytes)},
+		budget: budget{taken: semaphore.NewWeighted(budgetBytes)},
 	}
 	s.nodes.Store(new(nodes))
 	s.ctx, s.cancel = context.WithCancel(context.Background())

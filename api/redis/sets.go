@@ -12,31 +12,27 @@ func setCommands() []*command {
 	return []*command{
 		{name: "sadd", arity: -3, keys: oneKey, change: changeMembers(session.AddMembers), respond: respondWithSum},
 		{name: "srem", arity: -3, keys: oneKey, change: changeMembers(session.RemoveMembers), respond: respondWithSum},
-		{name: "smembers", arity: 2, keys: oneKey, respond: ofSet(func(w *resp.Writer, _ *step, v *session.Value) {
+		{name: "smembers", arity: 2, keys: oneKey, loads: session.Sets, respond: ofSet(func(w *resp.Writer, _ *step, v *session.Value) {
 			w.Set(len(v.Fields))
 			for _, member := range v.Fields {
 				w.String(member.Name)
 			}
 		})},
-		{name: "sismember", arity: 3, keys: oneKey, respond: ofSet(writeMembership)},
-		{name: "smismember", arity: -3, keys: oneKey, respond: ofSet(func(w *resp.Writer, st *step, v *session.Value) {
+		{name: "sismember", arity: 3, keys: oneKey, flags: namesMembers, respond: ofSet(writeMembership)},
+		{name: "smismember", arity: -3, keys: oneKey, flags: namesMembers, respond: ofSet(func(w *resp.Writer, st *step, v *session.Value) {
 			w.Array(len(st.args) - 2)
 			writeMembership(w, st, v)
 		})},
 		{name: "scard", arity: 2, keys: oneKey, respond: ofSet(func(w *resp.Writer, _ *step, v *session.Value) {
-			w.Int(int64(len(v.Fields)))
+			w.Int(int64(v.Len()))
 		})},
-		{name: "sscan", arity: -3, keys: oneKey, respond: ofSet(scanMembers)},
+		{name: "sscan", arity: -3, keys: oneKey, loads: session.Sets, respond: ofSet(scanMembers)},
 	}
 }
 
 func changeMembers(kind session.ValueOpKind) func(*step) string {
 	return func(st *step) string {
-		op := session.ValueOp{Kind: kind, Key: st.key(), Fields: make([]session.ValueField, len(st.args)-2)}
-		for i, member := range st.args[2:] {
-			op.Fields[i].Name = string(member)
-		}
-		st.ops = []session.ValueOp{op}
+		st.ops = []session.ValueOp{{Kind: kind, Key: st.key(), Fields: namedFields(st.args[2:])}}
 		return ""
 	}
 }

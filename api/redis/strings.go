@@ -13,8 +13,8 @@ var oneKey, allKeys, twoKeys, eachSecondKey = keyRange{1, 1, 1}, keyRange{1, -1,
 // stringCommands are the commands for strings and counters.
 func stringCommands() []*command {
 	return []*command{
-		{name: "get", arity: 2, keys: oneKey, respond: respondWithString},
-		{name: "mget", arity: -2, keys: allKeys, respond: respondWithStrings},
+		{name: "get", arity: 2, keys: oneKey, loads: session.Strings, respond: respondWithString},
+		{name: "mget", arity: -2, keys: allKeys, flags: inParts, loads: session.Strings, respond: respondWithStrings},
 		{name: "strlen", arity: 2, keys: oneKey, respond: respondWithLength},
 		{name: "set", arity: -3, keys: oneKey, change: changeSet, respond: respondToSet},
 		{name: "setnx", arity: 3, keys: oneKey, change: func(st *step) string {
@@ -32,7 +32,7 @@ func stringCommands() []*command {
 				v.change(session.ValueOp{Kind: session.DeleteValue, Key: st.key()})
 			}
 		}},
-		{name: "getex", arity: -2, keys: oneKey, change: changeGetEx, respond: respondWithString},
+		{name: "getex", arity: -2, keys: oneKey, loads: session.Strings, change: changeGetEx, respond: respondWithString},
 		{name: "incr", arity: 2, keys: oneKey, change: changeAdd(1), respond: respondWithSum},
 		{name: "decr", arity: 2, keys: oneKey, change: changeAdd(-1), respond: respondWithSum},
 		{name: "incrby", arity: 3, keys: oneKey, change: changeAdd(1), respond: respondWithSum},
@@ -45,12 +45,13 @@ func (st *step) key() string { return string(st.args[1]) }
 func respondOK(w *resp.Writer, _ *step) { w.Simple("OK") }
 
 // respondWithSum writes the sum of the results, which for one operation is its result.
-func respondWithSum(w *resp.Writer, st *step) {
-	sum := int64(0)
+func respondWithSum(w *resp.Writer, st *step) { w.Int(st.sum()) }
+
+func (st *step) sum() (sum int64) {
 	for _, result := range st.results {
 		sum += result.Number
 	}
-	w.Int(sum)
+	return sum
 }
 
 func respondWithString(w *resp.Writer, st *step) { writeString(w, &st.values[0]) }
@@ -71,8 +72,12 @@ func writeString(w *resp.Writer, v *session.Value) bool {
 
 func respondWithStrings(w *resp.Writer, st *step) {
 	w.Array(len(st.values))
-	for i := range st.values {
-		if v := &st.values[i]; v.Kind == session.StringValue {
+	writeStringValues(w, st.values)
+}
+
+func writeStringValues(w *resp.Writer, values []session.Value) {
+	for i := range values {
+		if v := &values[i]; v.Kind == session.StringValue {
 			w.Bulk(v.Data)
 		} else {
 			w.Null()
@@ -85,7 +90,7 @@ func respondWithLength(w *resp.Writer, st *step) {
 		w.Error(errWrongType)
 		return
 	}
-	w.Int(int64(len(st.values[0].Data)))
+	w.Int(int64(st.values[0].Len()))
 }
 
 // set adds the operation that sets the command's key to a string.

@@ -71,7 +71,7 @@ func (c *conn) enqueue(cmd *command, args [][]byte) {
 		size += max(len(arg), 1) // an empty argument takes memory, too
 	}
 	if q.bytes += size; q.bytes > maxQueuedBytes || len(q.commands) >= maxQueued {
-		c.reject("ERR the transaction is too large: at most 1024 commands with 512 KiB are allowed")
+		c.reject("ERR the transaction is too large: at most 1024 commands with 1 MiB are allowed")
 		return
 	}
 	// The arguments are in a buffer that is used again.
@@ -108,7 +108,7 @@ func (c *conn) runWatch(args [][]byte) {
 		}
 	}
 	if len(keys) > 0 {
-		found, err := c.read(session.ReadValues{Keys: keys, Strong: true})
+		found, err := c.read(session.ReadValues{Keys: keys, Parts: make([]session.ValuePart, len(keys)), Strong: true})
 		if err != nil {
 			c.out.Error(c.srv.storeErrorText(err))
 			return
@@ -168,14 +168,17 @@ func (c *conn) executeTogether(steps []step, watched watches) (ok bool, err erro
 		reads += steps[i].countKeys()
 		size = size.plus(steps[i].ops)
 	}
-	if !size.fits() || reads > session.MaxValueReads {
-		return false, session.ErrPayloadTooLarge
+	switch {
+	case !size.fits():
+		return false, errLargeChange
+	case reads > session.MaxValueReads:
+		return false, errManyKeys
 	}
 	begin := func() { c.out.Array(len(steps)) }
 	if kind == readingAndWriting || len(watched) > 0 {
 		return c.transact(steps, watched, begin)
 	}
-	if err := c.request(steps, kind, false); err != nil {
+	if err := c.request(steps, kind, true); err != nil {
 		return false, err
 	}
 	begin()

@@ -47,6 +47,12 @@ func (c *conn) changeOnce(r session.ChangeValues) ([]session.ValueResult, error)
 	if grows && (err == nil || errors.Is(err, session.ErrVersionConflict)) {
 		t.moved.Store(int64(time.Since(c.srv.started)))
 	}
+	if errors.Is(err, session.ErrPayloadTooLarge) {
+		if r.Validate() != nil {
+			return nil, errLargeChange
+		}
+		return nil, errLargeRewrite
+	}
 	for i := range results {
 		if results[i] != (session.ValueResult{}) { // the operation has found or created a value
 			c.noteExisting(r.Ops[i].Key)

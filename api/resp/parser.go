@@ -12,6 +12,9 @@ const (
 	maxInlineBytes   = 64 << 10
 )
 
+// maxKeptBounds limits the memory that a Parser keeps after a command.
+const maxKeptBounds = 4096
+
 // Limits of the commands that a Parser returns.
 type Limits struct {
 	Args  int // arguments of one command
@@ -90,6 +93,9 @@ func (p *Parser) Next(b []byte, args [][]byte) (_ [][]byte, used int, err error)
 	for i := 0; i < len(p.bounds); i += 2 {
 		from, to := p.bounds[i], p.bounds[i+1]
 		args = append(args, b[from:to:to])
+	}
+	if len(p.bounds) > maxKeptBounds {
+		p.bounds = nil
 	}
 	return args, used, nil
 }

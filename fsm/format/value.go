@@ -1,6 +1,7 @@
 package format
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"strings"
@@ -34,10 +35,7 @@ func ValuePrefix(namespace string) []byte {
 
 // DecodeValue returns the value that an item holds. Its data point into the item.
 func (i *ItemRecord) DecodeValue() (v session.Value, err error) {
-	v = session.Value{Kind: i.Kind, Revision: i.Version, ExpiresAt: i.ExpiresAt, Emptied: i.Emptied}
-	if v.ExpiresAt == neverExpires {
-		v.ExpiresAt = 0
-	}
+	v = i.emptyValue()
 	switch i.Kind {
 	case session.StringValue:
 		v.Data = i.Value
@@ -46,6 +44,44 @@ func (i *ItemRecord) DecodeValue() (v session.Value, err error) {
 			return session.Value{}, fmt.Errorf("value: %w", err)
 		}
 	}
+	return v, nil
+}
+
+func (i *ItemRecord) emptyValue() session.Value {
+	v := session.Value{Kind: i.Kind, Revision: i.Version, ExpiresAt: i.ExpiresAt, Emptied: i.Emptied}
+	if v.ExpiresAt == neverExpires {
+		v.ExpiresAt = 0
+	}
+	return v
+}
+
+// DecodeValuePart returns the value that an item holds, with no data and only the wanted fields, which must be ordered. The
+// result doesn't point into the item.
+func (i *ItemRecord) DecodeValuePart(wanted []session.ValueField) (session.Value, error) {
+	v := i.emptyValue()
+	if i.Kind == session.StringValue {
+		v.Omitted = len(i.Value)
+		return v, nil
+	}
+	n, length := binary.Uvarint(i.Value)
+	if length <= 0 || n > session.MaxValueFields {
+		return session.Value{}, fmt.Errorf("value: %w", errMalformed)
+	}
+	for raw := i.Value[length:]; len(raw) > 0 && len(wanted) > 0; {
+		name, rest, _ := cutPart(raw)
+		data, rest, ok := cutPart(rest)
+		if !ok {
+			return session.Value{}, fmt.Errorf("value: %w", errMalformed)
+		}
+		for len(wanted) > 0 && wanted[0].Name < string(name) {
+			wanted = wanted[1:]
+		}
+		if len(wanted) > 0 && wanted[0].Name == string(name) {
+			v.Fields = append(v.Fields, session.ValueField{Name: wanted[0].Name, Data: bytes.Clone(data)})
+		}
+		raw = rest
+	}
+	v.Omitted = int(n) - len(v.Fields)
 	return v, nil
 }
 

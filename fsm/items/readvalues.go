@@ -1,6 +1,7 @@
 package items
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/binary"
@@ -31,6 +32,7 @@ func (s *Items) ReadValues(ctx context.Context, r session.ReadValues) (session.V
 		for i, key := range r.Keys {
 			keys[i] = format.ValueKey(namespace, blinder.Blind(r.Namespace, key))
 		}
+		r.Parts = storedParts(&r, blinder)
 		return nil
 	}
 	look := func(table fsm.Table) (live bool, expired session.Time, err error) {
@@ -40,7 +42,7 @@ func (s *Items) ReadValues(ctx context.Context, r session.ReadValues) (session.V
 				return false, 0, err
 			}
 		}
-		live, expired, err = lookupValues(table, namespace, keys, read.Values, r.Exceeds)
+		live, expired, err = lookupValues(table, namespace, keys, &r, &read)
 		for i := range read.Values {
 			if v := &read.Values[i]; err == nil && v.Kind == session.MembersValue {
 				v.Fields, err = blinder.OpenMembers(v.Fields)
@@ -63,34 +65,75 @@ func (s *Items) ReadValues(ctx context.Context, r session.ReadValues) (session.V
 	return read, err
 }
 
+// storedParts returns the parts of a read with their fields and members as they are stored: ordered, and members sealed.
+func storedParts(r *session.ReadValues, blinder *session.Blinder) []session.ValuePart {
+	if !slices.ContainsFunc(r.Parts, func(p session.ValuePart) bool { return len(p.Fields)+len(p.Members) > 0 }) {
+		return r.Parts
+	}
+	parts := slices.Clone(r.Parts)
+	for i := range parts {
+		p := &parts[i]
+		p.Fields = session.OrderedFields(p.Fields)
+		if len(p.Members) > 0 {
+			p.Members = blinder.SealMembers(blinder.Blind(r.Namespace, r.Keys[i]), p.Members)
+		}
+	}
+	return parts
+}
+
 // lookupValues reads the values with the given keys of the table. The result is "live" only if
 // all of them are.
-func lookupValues(table fsm.Table, namespace string, keys [][]byte, values []session.Value, tooLarge func(size int) bool) (live bool, expired session.Time, err error) {
-	raw := make([][]byte, len(keys))
-	seen, err := table.GetAll(keys, raw, tooLarge)
+func lookupValues(table fsm.Table, namespace string, keys [][]byte, r *session.ReadValues, read *session.ValuesRead) (live bool, expired session.Time, err error) {
+	parts, values, measure, now := r.Parts, read.Values, r.Measure, table.Now
+	limit := cmp.Or(r.Limit, math.MaxInt)
+	var sum struct {
+		size, live int
+		expired    session.Time
+	}
+	err = table.PeekAll(keys, func(i int, seen *machine.Seen, raw []byte, borrowed bool) error {
+		if i == 0 {
+			sum.size, sum.live, sum.expired = 0, 0, 0
+		}
+		if values[i] = (session.Value{}); raw == nil {
+			return nil
+		}
+		is, there, err := seen.Item(namespace, raw)
+		if err != nil || !there || !format.IsValue(is.Kind) {
+			return err
+		}
+		if !is.LiveAt(now) {
+			sum.expired = max(sum.expired, is.ExpiresAt)
+			return nil
+		}
+		var v session.Value
+		switch {
+		case parts == nil || parts[i].Whole.Has(is.Kind):
+			if borrowed && sum.size <= limit {
+				is.Value = bytes.Clone(is.Value)
+			}
+			v, err = is.DecodeValue()
+		case is.Kind == session.MembersValue:
+			v, err = is.DecodeValuePart(parts[i].Members)
+		default:
+			v, err = is.DecodeValuePart(parts[i].Fields)
+		}
+		sum.live++
+		sum.size += v.ReadSize()
+		switch {
+		case sum.size <= limit:
+			values[i] = v
+		case !measure || sum.size > session.MaxValueReadBytes:
+			return session.ErrReadTooLarge
+		}
+		return err
+	})
+	if read.Size = sum.size; err == nil && sum.size > limit {
+		err = session.ErrReadTooLarge
+	}
 	if err != nil {
-		return false, 0, err
+		clear(values) // the caller may wait for memory
 	}
-	live = true
-	size := 0
-	for i := range keys {
-		if values[i], err = seen.Value(namespace, raw[i]); err != nil {
-			return false, 0, err
-		}
-		v := &values[i]
-		if size += v.ReadSize(); tooLarge(size) {
-			return false, 0, session.ErrReadTooLarge
-		}
-		if v.LiveAt(table.Now) {
-			continue
-		}
-		live = false
-		if v.Kind != session.NoValue {
-			expired = max(expired, v.ExpiresAt)
-		}
-		*v = session.Value{}
-	}
-	return live, expired, nil
+	return sum.live == len(keys), sum.expired, err
 }
 
 const (

@@ -22,9 +22,36 @@ func TestReadValues_LimitsMemory(t *testing.T) {
 	leader.Change(SetOp("string", strings.Repeat("x", 500_000), time.Hour))
 	leader.Change(session.ValueOp{Kind: session.SetFields, Key: "hash", Fields: fields})
 	for _, key := range []string{"string", "hash"} {
-		_, err := leader.ReadValues(t.Context(), session.ReadValues{Namespace: "app", Keys: slices.Repeat([]string{key}, 300), Bounded: true})
+		_, err := leader.ReadValues(t.Context(), session.ReadValues{Namespace: "app", Keys: slices.Repeat([]string{key}, 300), Limit: session.MaxValueReadBytes})
 		if err != session.ErrReadTooLarge {
 			t.Errorf("%s: got %v", key, err)
+		}
+	}
+}
+
+func TestReadValues_ReturnsParts(t *testing.T) {
+	leader := NewValueLog(t).Members[0]
+	fields := []session.ValueField{{Name: "a", Data: []byte("1")}, {Name: "b", Data: []byte("2")}, {Name: "c", Data: []byte("3")}}
+	leader.Change(SetOp("string", "text", time.Hour), session.ValueOp{Kind: session.SetFields, Key: "hash", Fields: fields},
+		session.ValueOp{Kind: session.AddMembers, Key: "set", Fields: fields})
+	wanted := []session.ValueField{{Name: "c"}, {Name: "aa"}, {Name: "a"}, {Name: "c"}}
+	for want, part := range map[string]session.ValuePart{
+		"4[] 3[] 3[] ":                {},
+		"4text[] 3[{a 1} {c 3}] 3[] ": {Whole: session.Strings, Fields: wanted},
+		"4[] 3[] 3[{a } {c }] ":       {Members: wanted},
+		"4[] 3[] 3[{a } {b } {c }] ":  {Whole: session.Sets, Members: wanted},
+	} {
+		r := session.ReadValues{Namespace: "app", Keys: []string{"string", "hash", "set"}, Parts: []session.ValuePart{part, part, part}}
+		read, got := must.Get(leader.ReadValues(t.Context(), r))(t), ""
+		for _, v := range read.Values {
+			got += fmt.Sprintf("%d%s%s ", v.Len(), v.Data, v.Fields)
+		}
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+		r.Limit, r.Measure = 1, true
+		if measured, err := leader.ReadValues(t.Context(), r); measured.Size != read.Size || (err != nil) != (read.Size > 1) {
+			t.Errorf("%s: measured %d of %d bytes, %v", want, measured.Size, read.Size, err)
 		}
 	}
 }

@@ -74,8 +74,31 @@ func (s *Store) ReadValues(ctx context.Context, r session.ReadValues) (session.V
 	read := session.ValuesRead{Now: now(), Values: make([]session.Value, len(r.Keys))}
 	for i, key := range r.Keys {
 		read.Values[i] = s.get(r.Namespace, key, read.Now)
+		if r.Parts != nil {
+			cut(&read.Values[i], r.Parts[i])
+		}
+		read.Size += read.Values[i].ReadSize()
+	}
+	if r.Limit > 0 && read.Size > r.Limit {
+		return session.ValuesRead{Size: read.Size}, session.ErrReadTooLarge
 	}
 	return read, nil
+}
+
+// cut leaves only a part of a value.
+func cut(v *session.Value, part session.ValuePart) {
+	if part.Whole.Has(v.Kind) {
+		return
+	}
+	length, wanted := v.Len(), session.Value{Fields: session.OrderedFields(part.Fields)}
+	if v.Kind == session.MembersValue {
+		wanted.Fields = session.OrderedFields(part.Members)
+	}
+	v.Data, v.Fields = nil, slices.DeleteFunc(v.Fields, func(f session.ValueField) bool {
+		_, found := wanted.Field(f.Name)
+		return !found
+	})
+	v.Omitted = length - len(v.Fields)
 }
 
 // ChangeValues implements redis.Store.

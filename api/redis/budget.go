@@ -1,0 +1,99 @@
+package redis
+
+import (
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/holdfastdb/holdfast/session"
+)
+
+const (
+	// budgetBytes limits the memory of all large commands on a node.
+	budgetBytes = 2 * session.MaxValueReadBytes
+	// A command is large if it loads more than smallReadBytes, which any one value fits into, or is sent as smallInputBytes or more.
+	smallReadBytes  = 1 << 20
+	smallInputBytes = 2 << 20
+	// maxClientTime is how long a large command may wait for its client in total, if other commands need the budget.
+	maxClientTime = 10 * time.Second
+)
+
+// budget lets large commands take turns, in the order of their arrival.
+type budget struct {
+	taken   *semaphore.Weighted
+	waiting atomic.Int64 // connections
+}
+
+// share is what a connection has taken from the budget.
+type share struct {
+	bytes      int
+	forInput   bool          // it lasts as long as the large input
+	clientTime time.Duration // spent waiting for the client
+}
+
+// reserve waits until the connection has a share of at least this size. It reports false if the connection was closed.
+func (c *conn) reserve(bytes int) bool {
+	if bytes <= c.share.bytes {
+		return true
+	}
+	// Whoever waits holds nothing, or two commands could wait for each other.
+	c.release()
+	c.endTurn()
+	b := &c.srv.budget
+	if !b.taken.TryAcquire(int64(bytes)) {
+		b.waiting.Add(1)
+		defer b.waiting.Add(-1)
+		if b.taken.Acquire(c.ctx, int64(bytes)) != nil {
+			return false
+		}
+	}
+	c.share.bytes = bytes
+	return true
+}
+
+// release returns the share of a command that has ended.
+func (c *conn) release() {
+	if c.share.bytes > 0 && !c.share.forInput {
+		c.srv.budget.taken.Release(int64(c.share.bytes))
+		c.share = share{}
+	}
+}
+
+// reserveForInput takes a share before the rest of a large command is received, and returns it afterward. It's the largest
+// share, so no command in that input has to wait for another one.
+func (c *conn) reserveForInput() {
+	switch {
+	case len(c.in.bytes()) >= smallInputBytes && !c.closing:
+		c.share.forInput = c.reserve(session.MaxValueReadBytes)
+	case c.share.forInput:
+		c.in.shrink()
+		c.share.forInput = false
+		c.release()
+	}
+}
+
+// timeClient begins a wait for the client, which the returned function ends. It closes the connection if a slow client keeps
+// its share from others for too long.
+func (c *conn) timeClient() (stop func()) {
+	if c.share.bytes == 0 {
+		return func() {}
+	}
+	began, stopped := time.Now(), make(chan struct{})
+	timer := time.AfterFunc(maxClientTime-c.share.clientTime, func() {
+		for c.srv.budget.waiting.Load() == 0 {
+			select {
+			case <-stopped:
+				return
+			case <-time.After(time.Second):
+			}
+		}
+		c.srv.cfg.Logger.Warn("closed a redis connection whose slow client kept other large commands waiting", "client", c.socket.RemoteAddr())
+		c.abort()
+	})
+	return func() {
+		timer.Stop()
+		close(stopped)
+		c.share.clientTime += time.Since(began)
+	}
+}
