@@ -48,7 +48,7 @@ func (s *Sessions) CountEverywhere(ctx context.Context, user string, keep sessio
 }
 
 func (s *Sessions) ChangeEach(ids []session.ID, all *session.Outcome, change func(session.ID) (format.Reply, error)) error {
-	return s.changeEach(ids, all, change)
+	return s.changeEach(ids, patchBatch, all, change)
 }
 
 func (s *Sessions) Once(ctx context.Context, idem *session.Idempotency, write func() (session.Outcome, error)) (session.Outcome, error) {

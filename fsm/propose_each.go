@@ -13,8 +13,12 @@ import (
 // The commands for all sessions of a user treat every session alike. If the caller may not touch all of
 // them, the node sends a command for each session instead, and the machine checks each one.
 
-// eachBatch is how many of these commands are under way at a time.
-const eachBatch = 64
+// These constants say how many of the commands are under way at a time. Each batch takes a round trip.
+const (
+	patchBatch = 64
+	// Logouts are small. But the CLI sends 16 at once, and they must leave much of format.MaxOutstanding to other writes.
+	revokeBatch = 256
+)
 
 // reachable returns a user's sessions that may be live, that the caller reaches, and that "wanted" selects. It
 // includes every session whose creation was acknowledged before. If there is none, the machine gets no
@@ -51,7 +55,7 @@ func (s *Sessions) hasNamesake(ctx context.Context, access session.Access, user 
 // changeEach commits a command for each session, and adds the successes to the outcome. A session that
 // has ended in the meantime is no error. The outcome's index also covers the sessions that other requests
 // have ended, because "log out everywhere" waits only for that index.
-func (s *Sessions) changeEach(ids []session.ID, all *session.Outcome, change func(session.ID) (format.Reply, error)) error {
+func (s *Sessions) changeEach(ids []session.ID, atOnce int, all *session.Outcome, change func(session.ID) (format.Reply, error)) error {
 	err := s.machine.View(func(v *machine.View) error { // Machine.Index may be older than what the caller has read
 		all.Index = s.machine.IndexAt(max(all.Index.Index, v.Index.Index))
 		return nil
@@ -59,7 +63,7 @@ func (s *Sessions) changeEach(ids []session.ID, all *session.Outcome, change fun
 	if err != nil {
 		return err
 	}
-	for batch := range slices.Chunk(ids, eachBatch) {
+	for batch := range slices.Chunk(ids, atOnce) {
 		replies, faults := make([]format.Reply, len(batch)), make([]error, len(batch))
 		var running sync.WaitGroup
 		for i, id := range batch {

@@ -52,6 +52,21 @@ func TestRevokeUser_TenantKeyEndsSessionAboutToExpire(t *testing.T) {
 	leader.MustDead(live.Token)
 }
 
+// A logout with one command per session must fit into the request's time, even if the nodes are far apart.
+func TestRevokeUser_EndsManySessionsPerRoundTrip(t *testing.T) {
+	InBubble(t, 1, func(t *testing.T, l *Log) {
+		m := l.RaisedTo(format.KnownLevel).Members[0]
+		m.LoginsIn("shop", 600)
+		const trip = 50 * time.Millisecond
+		m.ReopenOn(delayedLog{m, func() { time.Sleep(trip) }})
+		began := time.Now()
+		out := must.Get(m.RevokeUser(t.Context(), session.RevokeUser{Actor: LoginIn("shop").Actor, UserID: "1"}))(t)
+		if trips := int(time.Since(began) / trip); out.Count != 600 || trips != 3 {
+			t.Errorf("%d sessions have ended in %d round trips, want 600 in 3", out.Count, trips)
+		}
+	})
+}
+
 // delayedLog calls a function while each command is on its way to the leader.
 type delayedLog struct {
 	*Member

@@ -62,7 +62,7 @@ func (s *Sessions) patchEach(ctx context.Context, a *session.Actor, access sessi
 		return session.Outcome{}, err
 	}
 	var all session.Outcome
-	err = s.changeEach(ids, &all, func(id session.ID) (format.Reply, error) {
+	err = s.changeEach(ids, patchBatch, &all, func(id session.ID) (format.Reply, error) {
 		return s.propose(ctx, format.Envelope{Type: format.CmdPatch, Actor: a}, &format.PatchBody{Target: id, Patch: patch})
 	})
 	if err == nil {
