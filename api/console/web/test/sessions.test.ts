@@ -1,5 +1,5 @@
-import { describe, expect, it, test } from 'vitest'
-import type { Session, SessionEvent } from '../src/pages/sessions-api'
+import { describe, expect, it, onTestFinished, test, vi } from 'vitest'
+import { readHistory, type Session, type SessionEvent } from '../src/pages/sessions-api'
 import { describe as describeEvent, toLines } from '../src/pages/sessions-history'
 import { hasSecondFactor, legible, methodsText, nameOf, personName } from '../src/pages/sessions-login'
 import { bareID, findNearest, idOfToken, listAddress, parseSearch, searchAddress, selectionOf } from '../src/pages/sessions-search'
@@ -138,4 +138,18 @@ test.each([
 
 test('an id never passes for a name with another id', () => {
   expect(personName('Ada (u1)', [])).toBe('ID: Ada (u1)')
+})
+
+test.each([
+  ['up to the first event', [{ events: [], next: 'a' }, { events: [], next: 'b' }, { events: [{ id: '1' }], next: 'c' }]],
+  ['up to its end', [{ events: [], next: 'a' }, { events: [] }]],
+])('a history is read past empty pages, %s', async (_, pages) => {
+  const cursors: (string | null)[] = []
+  onTestFinished(() => void vi.unstubAllGlobals())
+  vi.stubGlobal('fetch', async (address: string) => {
+    cursors.push(new URL(address, 'http://localhost').searchParams.get('cursor'))
+    return Response.json(pages[cursors.length - 1])
+  })
+  expect(await readHistory({ user: '7' }, undefined, { limit: 200 })).toEqual(pages.at(-1))
+  expect(cursors).toEqual([null, ...pages.slice(0, -1).map(({ next }) => next)])
 })

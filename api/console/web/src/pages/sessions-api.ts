@@ -167,11 +167,15 @@ export async function findAlike(kind: 'user' | 'tenant', id: string, signal?: Ab
   return users.map((user) => user.user_id).filter((other) => other !== id)
 }
 
-/** Reads the logins of a person, how they ended, and what was rejected; or those of one session. */
+/**
+ * Reads the logins of a person, how they ended, and what was rejected; or those of one session. It skips empty pages, which a
+ * node returns after 10,000 events of other people with the same ID, or of other sessions.
+ */
 export async function readHistory(person: Person, session: string | undefined, options: PageOptions, signal?: AbortSignal): Promise<HistoryPage> {
   const page = await call<HistoryPage>('GET', '/api/history/', { query: { ...selector(person), session_id: session, ...options, consistency: consistency() }, signal })
   rejectOthers(person, page.events)
-  return page
+  if (page.events.length > 0 || !page.next) return page
+  return readHistory(person, session, { ...options, cursor: page.next }, signal)
 }
 
 /** An entry in the list of people, with the number of their live sessions. */
