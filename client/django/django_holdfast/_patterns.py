@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from itertools import takewhile
 from typing import Callable
 
 _MEMBER = rb"\\(.)|([^\]])-(.)|([^\]])"  # in brackets: an escaped byte, a range, or a byte
@@ -12,6 +13,13 @@ _TOKEN = re.compile(rb"\[(?P<negated>\^?)(?P<members>(?:%b)*)\]?|\\?(?P<byte>.)"
 def escape(text: str) -> str:
     """Returns a pattern that matches only this text."""
     return re.sub(r"[\\*?[]", r"\\\g<0>", text)
+
+
+def prefix(pattern: str) -> str:
+    """Returns the text before the first wildcard, with which every matching key begins."""
+    tokens = _TOKEN.finditer(pattern.encode(errors="replace"))
+    literal = takewhile(lambda token: token["byte"] and token[0] not in (b"*", b"?"), tokens)
+    return b"".join(token["byte"] for token in literal).decode()
 
 
 def matcher(pattern: str) -> Callable[[str], bool]:

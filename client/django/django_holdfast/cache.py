@@ -12,7 +12,7 @@ import pickle
 import re
 from contextlib import suppress
 from hashlib import sha256
-from typing import Any, Dict, Iterator, List, Optional, Tuple
+from typing import Any, Dict, Iterable, Iterator, List, Optional, Tuple
 
 from asgiref.sync import sync_to_async
 from django.conf import settings
@@ -23,6 +23,7 @@ from django.utils.module_loading import import_string
 
 from . import _patterns
 from .client import HoldfastError, Item, Items, VersionConflictError
+from .client.bulk import Bulk
 from .client.items import LONGEST, whole
 from .conf import get_holdfast, setting
 from .locks import Lock
@@ -95,6 +96,14 @@ class HoldfastCache(BaseCache):
         item = self._read(self._key(key, version))
         return default if item is None else _decode(item.value)
 
+    def get_many(self, keys: Iterable[str], version: Optional[int] = None) -> Dict[str, Any]:
+        names = {key: self._key(key, version) for key in keys}
+        found = zip(names, Bulk(self.items).get(names.values()))
+        return {key: _decode(item.value) for key, (_, item) in found if item and item.value}
+
+    async def aget_many(self, keys: Iterable[str], version: Optional[int] = None) -> Dict[str, Any]:
+        return await sync_to_async(self.get_many)(keys, version)
+
     def has_key(self, key: str, version: Optional[int] = None) -> bool:
         return self._read(self._key(key, version)) is not None
 
@@ -121,8 +130,12 @@ class HoldfastCache(BaseCache):
         self, data: Dict[str, Any], timeout: Any = DEFAULT_TIMEOUT, version: Optional[int] = None
     ) -> List[str]:
         """Stores several values, and returns the keys of those that are too large."""
-        failed = [key for key, value in data.items() if not self.set(key, value, timeout, version)]
-        return failed if self._seconds(timeout) > 0 else []
+        keys, seconds = {self._key(key, version): key for key in data}, self._seconds(timeout)
+        if seconds <= 0:
+            Bulk(self.items).delete((name, "*") for name in keys)
+            return []
+        left_out = Bulk(self.items).put((name, _encode(data[key]), seconds, OWNER) for name, key in keys.items())
+        return [key for key in map(keys.__getitem__, left_out) if not self.set(key, data[key], timeout, version)]
 
     async def aset_many(
         self, data: Dict[str, Any], timeout: Any = DEFAULT_TIMEOUT, version: Optional[int] = None
@@ -149,6 +162,16 @@ class HoldfastCache(BaseCache):
         name = self._key(key, version, _LOCK)
         lock = self._read_lock(name)
         return lock is not None and self.items.delete(name, if_match=lock.etag)
+
+    def delete_many(self, keys: Iterable[str], version: Optional[int] = None) -> None:
+        """Does what ``delete`` does, for each key."""
+        bulk, names = Bulk(self.items), {self._key(key, version): key for key in keys}
+        deleted = set(bulk.delete((name, "*") for name in names))
+        locks = bulk.get(self._key(key, version, _LOCK) for name, key in names.items() if name not in deleted)
+        bulk.delete((name, lock.etag) for name, lock in locks if lock and not lock.value)
+
+    async def adelete_many(self, keys: Iterable[str], version: Optional[int] = None) -> None:
+        await sync_to_async(self.delete_many)(keys, version)
 
     def incr(self, key: str, delta: Any = 1, version: Optional[int] = None, *, ignore_key_check: bool = False) -> Any:
         """Adds ``delta`` to a number, and returns the sum. The expiry does not change. With ``ignore_key_check``, a
@@ -204,8 +227,8 @@ class HoldfastCache(BaseCache):
         return 0 if item is None else _ttl(item)
 
     def keys(self, search: str, version: Optional[int] = None) -> List[str]:
-        """Returns the keys of the values and locks that match a Redis pattern such as ``user:7:*``. It is slow for a
-        large cache, because it reads all keys.
+        """Returns the keys of the values and locks that match a Redis pattern such as ``user:7:*``. It reads all
+        keys that begin with the text before the first wildcard.
         """
         return list(self.iter_keys(search, version=version))
 
@@ -216,11 +239,8 @@ class HoldfastCache(BaseCache):
     def delete_pattern(
         self, pattern: str, version: Optional[int] = None, prefix: Optional[str] = None, itersize: Optional[int] = None
     ) -> int:
-        """Deletes the keys that match a pattern, and returns their number. It is as slow as ``keys``. ``prefix``
-        replaces the setting ``KEY_PREFIX``.
-        """
-        found = list(self._matching(pattern, version, prefix))
-        return sum(self.items.delete(stored, if_match="*") for _, stored in found)
+        """Deletes what ``keys`` returns, and returns the number of keys. ``prefix`` replaces ``KEY_PREFIX``."""
+        return len(Bulk(self.items).delete((stored, "*") for _, stored in self._matching(pattern, version, prefix)))
 
     def lock(
         self,
@@ -243,10 +263,12 @@ class HoldfastCache(BaseCache):
         """Yields the keys that match a pattern, as the site knows them and as they are stored."""
         prefix = self.key_prefix if prefix is None else prefix
         version = self.version if version is None else version
-        matches = _patterns.matcher(self.key_func(pattern, _patterns.escape(str(prefix)), version))
+        pattern = self.key_func(pattern, _patterns.escape(str(prefix)), version)
+        matches = _patterns.matcher(pattern)
+        start = _patterns.prefix(pattern).translate(_STAND_INS)[: _LONGEST_KEY // 4]  # a character has up to 4 bytes
         probe = "9081726354"  # digits, which a KEY_FUNCTION that quotes or changes case leaves alone
         before, _, after = self.key_func(probe, prefix, version).partition(probe)
-        for stored in self.items.keys():
+        for stored in self.items._keys_with(start):
             key = stored.translate(_CONTROLS)
             may_be_lock = key.endswith(_LOCK) and (matches(key) or matches(key[: -len(_LOCK)]))
             if may_be_lock and self._read_lock(stored):

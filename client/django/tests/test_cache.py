@@ -1,20 +1,27 @@
 """Tests of the cache backend and of its locks."""
 
 import asyncio
+import json
 import threading
 import warnings
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 from datetime import date
 from decimal import Decimal
+from typing import Any, Callable, Iterator, List
 from unittest import mock
 
-from asgiref.sync import sync_to_async
+from asgiref.sync import async_to_sync, sync_to_async
 from django.core.cache import caches
 from django.core.checks import run_checks
 from django.test import SimpleTestCase, override_settings
 
-from django_holdfast.client import Items
+from django_holdfast.client import HoldfastError, Items, UnavailableError
+from django_holdfast.client.node import Answer
+from django_holdfast.conf import get_holdfast
 from django_holdfast.locks import LockError
+
+from .runner import ClusterRunner
 
 BACKEND = {"BACKEND": "django_holdfast.cache.HoldfastCache"}
 
@@ -145,6 +152,8 @@ class CacheTests(SimpleTestCase):
         for options, pattern, goes, stays in (
             ({}, r"rights\[7\]*", "rights[7][docs]", "rights7"),
             ({}, r"list\?*", "list?p=2", "lists"),
+            ({}, "page*", "page", "pag"),
+            ({}, "\u2713\u00e9?", "\u2713\u00e91", "\u2713e1"),
             ({}, "[^_]*", "page", "_lockout"),
             ({}, "[!a]", "!", "b"),
             ({}, "[c-a]?", "b1", "d1"),
@@ -160,15 +169,122 @@ class CacheTests(SimpleTestCase):
                 self.assertEqual(list(cache.get_many([goes, stays])), [stays])
 
 
+@contextmanager
+def requests(respond: Callable[..., Answer] = lambda request, send: send(request)) -> Iterator[List[Any]]:
+    """Collects the requests to the cluster. ``respond`` gets each one, and the function that sends it."""
+    transport, sent = get_holdfast().transport, []
+    send = transport.call
+
+    def call(request: Any) -> Answer:
+        sent.append(request)
+        return respond(request, send)
+
+    with mock.patch.object(transport, "call", call):
+        yield sent
+
+
+@override_settings(CACHES={"default": {**BACKEND, "LOCATION": "many"}})
+class ManyKeysTests(SimpleTestCase):
+    def setUp(self) -> None:
+        self.cache = caches["default"]
+        self.addCleanup(self.cache.clear)
+        self.data = {f"a/{n}?%": [None, n, b"\xff", "\u2713"][n % 4] for n in range(640)}
+
+    def test_many_keys_share_a_request(self) -> None:
+        cache, data = self.cache, self.data
+        for name, call, result, count in (
+            ("set_many", lambda: cache.set_many(dict.fromkeys(data, "old")), [], 2),
+            ("aset_many", lambda: async_to_sync(cache.aset_many)(data), [], 2),
+            ("get_many", lambda: cache.get_many(iter([*data, "missing"])), data, 11),
+            ("aget_many", lambda: async_to_sync(cache.aget_many)(data), data, 10),
+            ("another version", lambda: cache.set_many(data, version=2), [], 2),
+            ("a pattern's prefix", lambda: cache.delete_pattern("a/639*"), 1, 3),
+            ("delete_pattern", lambda: cache.delete_pattern("a*"), 639, 15),
+            ("delete_many", lambda: cache.delete_many(data, version=2), None, 10),
+            ("adelete_many, and locks", lambda: async_to_sync(cache.adelete_many)(data), None, 20),
+            ("no keys", lambda: (cache.set_many({}), cache.get_many([]), cache.delete_many([])), ([], {}, None), 0),
+        ):
+            with self.subTest(name), requests() as sent:
+                self.assertEqual((call(), len(sent)), (result, count))
+        self.assertEqual(list(cache.items.keys()), [])
+
+    def test_timeouts_and_keys_that_are_stored_alike(self) -> None:
+        for timeout, seconds in ((900, 900), (None, 400 * 86400), (0, 0)):
+            self.assertEqual(self.cache.set_many({7: "first", "7": "last", "b": 1}, timeout), [])
+            self.assertAlmostEqual(self.cache.ttl("b"), seconds, delta=5)
+            self.assertEqual(self.cache.get_many([7, "7"]), {7: "last", "7": "last"} if seconds else {})
+
+    def test_large_values_overflow_no_request(self) -> None:
+        data = {str(n): bytes([n]) * 500_000 for n in range(8)}
+        self.assertEqual((self.cache.set_many(data), self.cache.get_many(data) == data), ([], True))
+
+    def test_only_a_small_put_leaves_a_frozen_node_early(self) -> None:
+        with requests() as sent:
+            for size in (100, 100_000):
+                self.cache.set_many({"a": bytes(size), "b": 1})
+        self.assertEqual([request.is_quick for request in sent], [True, False])
+
+    def test_a_tenants_key_reaches_only_its_namespaces(self) -> None:
+        key = ClusterRunner.cluster.tenant_key("many", "django.cache.many")
+        with override_settings(HOLDFAST={**ClusterRunner.settings(), "KEY": key}), requests() as sent:
+            self.cache.set_many(self.data)
+            self.assertEqual((self.cache.get_many(self.data), len(sent)), (self.data, 12))
+            self.assertEqual(self.cache.delete_pattern("*"), 640)
+        with override_settings(HOLDFAST={**ClusterRunner.settings(), "KEY": key, "NAMESPACE": "other"}):
+            for call in (self.cache.get_many, self.cache.set_many, self.cache.delete_many):
+                self.assertRaisesRegex(HoldfastError, "--namespaces", call, self.data)
+
+    def test_a_failure_in_the_middle_is_raised(self) -> None:
+        def fail(request: Any, send: Callable[[Any], Answer]) -> Answer:
+            if b"599" in (request.body or b""):
+                raise UnavailableError("timeout")
+            return send(request)
+
+        for call in (self.cache.set_many, self.cache.get_many, self.cache.delete_many):
+            with self.subTest(call.__name__), requests(fail):
+                self.assertRaises(UnavailableError, call, self.data)
+
+    def test_a_call_whose_outcome_is_unknown_is_repeated_and_counts_once(self) -> None:
+        def lose_one(request: Any, send: Callable[[Any], Answer]) -> Answer:
+            answer = send(request)
+            if request.path == "/api/batch/":
+                results = json.loads(answer.body)["results"]
+                answer.body = json.dumps({"results": [{"status": 503, "headers": {}}, *results[1:]]})
+            return answer
+
+        self.cache.set_many(self.data)
+        with requests(lose_one):
+            self.assertEqual((self.cache.get_many(self.data), self.cache.delete_pattern("*")), (self.data, 640))
+
+    def test_a_proxy_may_reject_batches(self) -> None:
+        with requests(lambda request, send: Answer(403, {}, b"") if request.method == "POST" else send(request)):
+            self.assertEqual(self.cache.set_many({"a": 1, "b": 2}), [])
+            self.assertEqual(self.cache.get_many("abc"), {"a": 1, "b": 2})
+            self.assertEqual(self.cache.delete_pattern("*"), 2)
+
+    def test_local_reads_wait_for_the_deletions(self) -> None:
+        with override_settings(HOLDFAST={**ClusterRunner.settings(), "LOCAL_READS": True}), requests() as sent:
+            self.cache.set_many({"a": 1, "b": 2})
+            before = get_holdfast().index
+            self.cache.delete_many("ab")
+            self.assertEqual(self.cache.get_many("ab"), {})
+            self.assertNotEqual(sent[-1].headers["Holdfast-Index"], before)
+
+
 @override_settings(CACHES={"default": {**BACKEND, "LOCATION": "locks"}})
 class LockTests(SimpleTestCase):
     def test_a_dead_workers_lock_can_be_found_and_deleted(self) -> None:
         cache = caches["default"]
-        for free in (lambda: cache.delete("job:1"), lambda: cache.delete_pattern("job:?")):
+        for free in (
+            lambda: cache.delete("job:1"),
+            lambda: cache.delete_pattern("job:?"),
+            lambda: cache.delete_many(["job:0", "job:1"]) is None,
+        ):
             results = [cache.lock("job:1", timeout=600, blocking=False).acquire() for _ in range(2)]
             self.assertEqual((results, cache.keys("job:*")), ([True, False], ["job:1"]))
             self.assertAlmostEqual(cache.ttl("job:1"), 600, delta=5)
             self.assertIsNone(cache.get("job:1:lock"))
+            self.assertEqual(cache.get_many(["job:1", "job:1:lock"]), {})
             self.assertEqual(cache.delete_pattern("*:lock"), 0)
             self.assertEqual(free(), 1)
             self.assertFalse(cache.lock("job:1").locked())
@@ -176,6 +292,7 @@ class LockTests(SimpleTestCase):
     def test_a_value_is_not_taken_for_a_lock(self) -> None:
         cache = caches["default"]
         cache.set("job:lock", "")
+        cache.delete_many(["job"])
         self.assertEqual((cache.delete("job"), cache.delete_pattern("job"), cache.ttl("job")), (False, 0, 0))
         self.assertEqual(cache.delete_pattern("*:lock"), 1)
 

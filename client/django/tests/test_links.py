@@ -25,6 +25,7 @@ from django_holdfast.middleware import SessionMiddleware
 from django_holdfast.services import SessionService
 
 from .runner import ClusterRunner, new_user
+from .test_cache import requests
 from .test_sessions import elsewhere
 
 
@@ -354,6 +355,20 @@ class LinkTests(TestCase):
         self.assertEqual(self.logged_in(browser), [True])
         self.revoke_user()
         self.assertEqual(self.logged_in(browser), [False])
+
+    def test_many_logins_share_a_request(self) -> None:
+        with override_settings(HOLDFAST={**settings.HOLDFAST, "NAMESPACE": "adoption"}):
+            items, value = sessions.get_items(), sessions.SessionStore().encode({"_auth_user_id": str(self.user.pk)})
+            items.create_many([(f"{n:064}", value.encode(), 600, str(self.user.pk)) for n in range(128)])
+            self.addCleanup(items.delete_owned, str(self.user.pk))
+            with requests() as sent:
+                call_command("holdfast_adopt", stdout=(output := StringIO()))
+            self.assertEqual((output.getvalue(), len(sent)), ("adopted 128 login(s)\n", 1 + 2 + 128))
+            with requests() as sent:
+                self.assertEqual((len(SessionService.get_active_sessions(self.user)), len(sent)), (128, 2 + 2))
+            with requests() as sent:
+                ended = sessions.end_sessions(self.user, keep=sessions.SessionStore("k" * 32))
+            self.assertEqual((ended, len(sent)), (128, 1 + 2))
 
     def test_adoption_gives_a_linked_login_its_profile_and_changes_nothing_else(self):
         self.user.email = "ada@example.org"

@@ -4,11 +4,12 @@ import json
 import os
 import re
 import uuid
-from typing import Any, Dict, Iterable, Iterator, Mapping, Optional, Union
+from base64 import b64decode
+from typing import Any, Dict, Iterable, Iterator, List, Mapping, Optional, Tuple, Union
 from urllib.parse import urlencode
 
 from . import authorities, reports
-from .errors import refusal, require
+from .errors import HoldfastError, NotFoundError, UnavailableError, VersionConflictError, refusal, require
 from .events import Message, follow
 from .items import Items, whole
 from .logindex import later
@@ -119,6 +120,47 @@ class Holdfast:
             headers["Content-Type"] = "application/json"
         return self._call(method, with_query(path, query), headers, body)
 
+    def _batch(self, method: str, calls: List[Tuple[str, Dict[str, str]]]) -> List[Optional[Answer]]:
+        """Sends up to 64 calls without a body in one request. Each is a path and its headers.
+
+        Returns their responses, with None if the item is missing or a precondition did not hold. A call that has failed
+        otherwise is repeated alone, which retries it on other nodes and raises its error.
+        """
+        unique = uuid.uuid4().hex
+        if method != "GET":
+            calls = [(path, {**own, "Idempotency-Key": f"{unique}-{n}"}) for n, (path, own) in enumerate(calls)]
+        shared = self._consistency(None) if method == "GET" else {}
+        results: List[Any] = [None] * len(calls)
+        if len(calls) > 1:
+            body = json.dumps({"calls": [{"method": method, "path": path, "headers": own} for path, own in calls]})
+            # The batch's own Idempotency-Key only tells load balancers that they may send it again.
+            headers = {**shared, "Content-Type": "application/json", "Idempotency-Key": unique}
+            try:
+                results = json.loads(self._call("POST", "/api/batch/", headers, body.encode()).body)["results"]
+            except UnavailableError:
+                raise
+            except HoldfastError:
+                pass  # a proxy or an older node may reject only batches
+        answers: List[Optional[Answer]] = []
+        for (path, own), result in zip(calls, results):
+            if result and result["status"] < 300:
+                value = b64decode(result["body_base64"]) if "body_base64" in result else result["body"].encode()
+                answers.append(Answer(result["status"], _LowerCase(result["headers"]), value))
+            elif result and result["status"] in (404, 412):
+                answers.append(None)
+            else:
+                answers.append(self._call_alone(method, path, {**own, **shared}))
+        if method != "GET":
+            for index in {result["headers"].get("holdfast-index") for result in results if result}:
+                self._remember(index)
+        return answers
+
+    def _call_alone(self, method: str, path: str, headers: Dict[str, str]) -> Optional[Answer]:
+        try:
+            return self._call(method, path, headers, None)
+        except (NotFoundError, VersionConflictError):
+            return None
+
     def _revoke_user(self, body: Dict[str, Any], headers: Optional[Mapping[str, str]]) -> int:
         """Sends "log out everywhere", and returns the number of sessions that have ended."""
         result = json.loads(self.write("POST", "/api/sessions/invalidate-all/", body, headers).body)
@@ -155,9 +197,22 @@ class Holdfast:
         answer = self.transport.call(request) if limit is None else self.transport.call_within(request, limit)
         # Remember the index of a rejected write too: a read after a conflict must include the change that caused it.
         if method != "GET":
-            with _written_lock():
-                self._written = later(self._written, answer.headers.get("Holdfast-Index"))
+            self._remember(answer.headers.get("Holdfast-Index"))
         return successful(answer)
+
+    def _remember(self, index: Optional[str]) -> None:
+        with _written_lock():
+            self._written = later(self._written, index)
+
+
+class _LowerCase(Dict[str, str]):
+    """The headers of a result in a batch, whose names are in lower case."""
+
+    def __getitem__(self, name: str) -> str:
+        return super().__getitem__(name.lower())
+
+    def get(self, name: str, default: Any = None) -> Any:
+        return super().get(name.lower(), default)
 
 
 def successful(answer: Answer) -> Answer:

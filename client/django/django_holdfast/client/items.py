@@ -6,6 +6,7 @@ import math
 import re
 from base64 import b64encode
 from functools import lru_cache
+from itertools import takewhile
 from typing import Any, Dict, Iterator, List, Optional, Tuple
 from urllib.parse import quote
 
@@ -71,6 +72,11 @@ class Items:
             return Item(self._holdfast.read(self._at(key), {"Holdfast-Consistency": "strong"} if strong else None))
         except NotFoundError:
             return None
+
+    def _get_many(self, keys: List[str]) -> List[Optional[Item]]:
+        """Like :meth:`get`, for up to 64 keys in one request."""
+        answers = self._holdfast._batch("GET", [(self._at(key), {}) for key in keys])
+        return [answer and Item(answer) for answer in answers]
 
     def put(self, key, value, ttl, *, owner="", if_match=None, if_absent=False) -> bool:
         """Creates or replaces an item, which expires after ``ttl`` seconds. Returns whether it was written.
@@ -143,12 +149,16 @@ class Items:
         Returns for each item whether it is new. Existing items do not change. If the cluster rejects one item, it
         creates none.
         """
+        return [status == 201 for status in self._put_many(rows, {"If-None-Match": "*"})]
+
+    def _put_many(self, rows: List[Tuple[str, bytes, float, str]], condition: Dict[str, str]) -> List[int]:
+        """Writes several items in one call, and returns the status of each."""
         items = [
             {"key": key, "value": b64encode(value).decode(), "ttl": min(math.ceil(ttl), LONGEST), "owner": whole(owner)}
             for key, value, ttl, owner in rows
         ]
-        answer = self._holdfast.write("POST", self._path, {"items": items}, {"If-None-Match": "*"})
-        return [result["status"] == 201 for result in json.loads(answer.body)["results"]]
+        answer = self._holdfast.write("POST", self._path, {"items": items}, condition)
+        return [result["status"] for result in json.loads(answer.body)["results"]]
 
     def delete(self, key, *, if_match=None) -> bool:
         """Deletes an item. Returns False if ``if_match`` is given and the item does not exist or has another ETag."""
@@ -157,6 +167,11 @@ class Items:
         except VersionConflictError:
             return False
         return True
+
+    def _delete_many(self, versions: List[Tuple[str, str]]) -> List[bool]:
+        """Like :meth:`delete`, for up to 64 pairs of a key and its ``if_match`` in one request."""
+        answers = self._holdfast._batch("DELETE", [(self._at(key), {"If-Match": etag}) for key, etag in versions])
+        return [answer is not None for answer in answers]
 
     def increment(self, key, by, ttl) -> int:
         """Adds ``by`` to an integer and returns the sum. The first call creates the item, which expires after ``ttl``
@@ -186,7 +201,15 @@ class Items:
         """Yields the keys of all items, or only those of one owner's items."""
         if owner is not OMITTED:
             require("owner", owner)
-        cursor = None
+        return self._keys_after("", owner)
+
+    def _keys_with(self, prefix: str) -> Iterator[str]:
+        """Yields the keys that begin with a prefix. Nodes list keys in order, and a cursor is the key before a page."""
+        if prefix not in ("", ".", "..") and self.get(prefix):
+            yield prefix
+        yield from takewhile(lambda key: key.startswith(prefix), self._keys_after(prefix))
+
+    def _keys_after(self, cursor: str, owner: str = "") -> Iterator[str]:
         while True:
             query = {"owner": whole(owner), "limit": 200, "cursor": cursor}
             page = json.loads(self._holdfast.read(self._path, query=query).body)

@@ -41,6 +41,7 @@ SLOW_MEMORY = 300.0
 SLOW_ROUTES = re.compile(
     r"/api/(sessions/(invalidate-all|current/access-token)|backchannel-logout|items/[^/]+)/(\?|$)"
 )
+SMALL_PUT = 64 * 1024  # a put of several items is quick, like a single one, if its body has at most this many bytes
 # The requests that wait their turn on a busy node. Logouts and rotations don't.
 SAVES = re.compile(r"PATCH /api/|PUT /api/items/|POST /api/.*/(create|increment)/(\?|$)")
 
@@ -62,7 +63,8 @@ class Request:
         self.body = body
         # Requests of one kind take about equally long.
         self.kind = "read" if method == "GET" else "save" if SAVES.match(f"{method} {path}") else "other"
-        self.is_quick = not SLOW_ROUTES.match(path)
+        is_small_put = method == "POST" and path.startswith("/api/items/") and len(body or b"") <= SMALL_PUT
+        self.is_quick = is_small_put or not SLOW_ROUTES.match(path)
         self.attempts = 0
 
 

@@ -1,15 +1,25 @@
 """Links the logins from before ``LINK_SESSIONS`` was set, and gives those from before ``PROFILE`` their profile."""
 
 import json
-from typing import Any
+from typing import Any, Dict, Iterator, NamedTuple, Tuple
 
 from django.contrib.auth import SESSION_KEY
 from django.core.management.base import BaseCommand, CommandError
 
 from ... import sessions, users
 from ...calls import SESSIONS
-from ...client import HoldfastError, NotFoundError
+from ...client import HoldfastError, Item, NotFoundError
+from ...client.bulk import concurrently
 from ...conf import get_holdfast, setting
+
+AT_ONCE = 16  # concurrent writes, as in `holdfast sessions adopt`
+
+
+class Login(NamedTuple):
+    key: str
+    item: Item
+    user: str  # the primary key
+    headers: Dict[str, Any]
 
 
 class Command(BaseCommand):
@@ -19,8 +29,10 @@ class Command(BaseCommand):
         if not sessions.links_sessions():
             raise CommandError('set "LINK_SESSIONS": True in HOLDFAST and deploy that first, without the shadow engine')
         try:
-            adopted = sum(map(adopt, sessions.get_items().keys()))
-            updated = sum(map(update_profile, sessions.get_items().keys())) if setting("PROFILE") else 0
+            adopted = sum(concurrently(adopt, logins(), AT_ONCE))
+            linked = (login for login in logins() if login.item.session_id)
+            profiles = ((login, users.profile_of(login.user)) for login in linked)
+            updated = sum(concurrently(update_profile, profiles, AT_ONCE)) if setting("PROFILE") else 0
         except NotFoundError as error:
             raise CommandError("the node can't link sessions: upgrade all nodes first") from error
         except HoldfastError as error:
@@ -30,33 +42,32 @@ class Command(BaseCommand):
             self.stdout.write(f"updated the profile of {updated} login(s)")
 
 
-def adopt(key: str) -> bool:
-    """Links one item if it contains a login. A request that saves the item at the same time links it itself."""
-    item = sessions.find(key)
-    if item is None:
-        return False
-    data = sessions.SessionStore().decode(item.value.decode(errors="replace"))
-    login = sessions.login_headers(data, is_linked=bool(item.session_id))
-    return bool(login and sessions.get_items().link(key, login, if_match=item.etag))
+def logins() -> Iterator[Login]:
+    """Yields all logins. Queries stay in the command's thread, so that no other one opens a database connection."""
+    for key, item in sessions.find_all(sessions.get_items().keys()):
+        data = sessions.SessionStore().decode(item.value.decode(errors="replace"))
+        headers = sessions.login_headers(data, is_linked=bool(item.session_id))
+        if headers:
+            yield Login(key, item, str(data[SESSION_KEY]), headers)
 
 
-def update_profile(key: str) -> bool:
+def adopt(login: Login) -> bool:
+    """Links a login. A request that saves the item at the same time links it itself."""
+    return bool(sessions.get_items().link(login.key, login.headers, if_match=login.item.etag))
+
+
+def update_profile(wanted: Tuple[Login, Dict[str, str]]) -> bool:
     """Saves a linked login again if its profile is out of date, because linking doesn't change a session that exists.
 
     The value and the expiry stay. A save counts as activity, so other logins are left alone.
     """
-    item = sessions.find(key)
-    if item is None or not item.session_id or item.ttl < 1:
-        return False
-    data = sessions.SessionStore().decode(item.value.decode(errors="replace"))
-    login = sessions.login_headers(data, is_linked=True)
-    if not login:
+    (key, item, owner, headers), profile = wanted
+    if item.ttl < 1:
         return False
     try:
         stored = json.loads(get_holdfast().read(f"{SESSIONS}by-id/{item.session_id}/").body)["session"]
     except NotFoundError:  # the login has just ended
         return False
-    if all(stored.get(field, "") == value for field, value in users.profile_of(data[SESSION_KEY]).items()):
+    if all(stored.get(field, "") == value for field, value in profile.items()):
         return False
-    owner = str(data[SESSION_KEY])
-    return bool(sessions.get_items().store(key, item.value, item.ttl, owner=owner, if_match=item.etag, login=login))
+    return bool(sessions.get_items().store(key, item.value, item.ttl, owner=owner, if_match=item.etag, login=headers))
