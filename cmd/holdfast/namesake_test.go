@@ -118,7 +118,7 @@ func TestSessions_KeepTheTenantDuringAnUpgrade(t *testing.T) {
 		{"revoke-user --email dee@x", 400, exitFailed, old, "", "also has sessions in another tenant"},
 		{"revoke-user --email dee@x --tenant-id lists", 400, exitFailed, old, `{"tenant_id":"lists","user_id":"4"}`, "finish the upgrade"},
 		{"revoke-user --email eve@x", 400, exitDone, old, `{"user_id":"5"}`, "revoked 1"},
-		{"revoke-user --email dee@x,eve@x --tenant-id lists", 503, exitFailed, pending, `{"tenant_id":"lists","user_id":"4"}{"user_id":"5"}`, "lists wasn't logged out"},
+		{"revoke-user --email dee@x,eve@x --tenant-id lists", 503, exitFailed, pending, `{"tenant_id":"lists","user_id":"4"}{"tenant_id":"lists","user_id":"5"}`, "5 in the tenant lists wasn't logged out"},
 		{"history 4 --tenant-id shop -o json", 0, exitDone, "", "", `"shop"`},
 	} {
 		var mu sync.Mutex

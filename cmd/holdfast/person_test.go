@@ -61,7 +61,7 @@ func TestRevokeUser_FindsExactlyOnePerson(t *testing.T) {
 		{"revoke-user --email Lee<lee@example.com>;kim@example.com<max@example.com>;LEE@example.com", exitDone, `(?s)lee': revoked 1 .*u6: revoked 1 `, []string{"lee", "max"}},
 		{"revoke-user --email nobody@example.com", exitFailed, "only if the identity provider has verified it", nil},
 		{"revoke-user --name ada", exitFailed, `(?s)u1 +ada .*u2 +Ada .*matches 2 people`, nil},
-		{"revoke-user --name admin --tenant-id a", exitDone, `admin +a +1 *\n.*admin +b +1 *\nrevoked 2 `, []string{"admin of a", "admin of b"}},
+		{"revoke-user --name admin --tenant-id a", exitDone, `admin +a +1 *\nrevoked 1 `, []string{"admin of a"}},
 		{"revoke-user --email bob@example.com", exitDone, `\$'bob\\u202e' +bob@example.com +1 *\nrevoked 1 `, []string{"bob"}},
 		{"revoke-user --email gone@example.com --key " + shop, exitDone, "revoked 1 session", []string{"forged"}},
 		{"revoke-user --email sam@example.com -o json", exitDone, `"found": {\s+"user_id": "u4"`, []string{"sam", "sam as kim"}},

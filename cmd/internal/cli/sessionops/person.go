@@ -122,10 +122,9 @@ func findPerson(ctx context.Context, r *remote.Remote, c output.Console, filter 
 			matching = append(matching, s)
 		}
 	}
+	isElsewhere := func(s sessionView) bool { return !session.InTenant(tenant, s.TenantID) }
 	everywhere := peopleOf(matching)
-	people := slices.DeleteFunc(slices.Clone(everywhere), func(p *person) bool {
-		return tenant != "" && !slices.Contains(p.tenants, tenant)
-	})
+	people := peopleOf(slices.DeleteFunc(matching, isElsewhere))
 	if len(people) == 0 && len(everywhere) > 0 {
 		writePeople(c.Err, everywhere)
 		return nil, doubt("%s matches nobody%s, only elsewhere: check the tenant's spelling", wanted, inTenant(tenant))
@@ -153,17 +152,16 @@ func findPerson(ctx context.Context, r *remote.Remote, c output.Console, filter 
 	if err != nil {
 		return nil, err
 	}
-	match, namesakes := people[0], peopleOf(sessions)
+	match, namesakes := people[0], peopleOf(slices.DeleteFunc(sessions, isElsewhere))
 	isMatch := func(p *person) bool { return p.sessions[0].personsTenant() == match.sessions[0].personsTenant() }
 	isShared := slices.ContainsFunc(namesakes, func(p *person) bool { return !isMatch(p) })
 	if i := slices.IndexFunc(namesakes, isMatch); i >= 0 { // otherwise the sessions have just ended
 		match = namesakes[i]
 	}
 	switch {
-	case match.hasKey != nil || !isShared:
 	case tenant != "":
-		match.hasKey = new(true) // limits the logout to that tenant
-	default:
+		match.hasKey = new(true) // limits the logout to that tenant, whether it has a key or not
+	case match.hasKey == nil && isShared:
 		writePeople(c.Err, namesakes)
 		return nil, doubt("the user ID that %s matches also has sessions in another tenant, where it may be somebody else: "+
 			`to log it out in all tenants, run "holdfast sessions revoke-user USER" with that ID; for one tenant, add --tenant-id`, wanted)
