@@ -1420,7 +1420,7 @@ paths:
         - {name: owner, in: query, schema: {type: string, minLength: 1, maxLength: 256}, description: "Only this owner's items."}
         - {name: values, in: query, schema: {type: boolean}, description: "Also return the items. A page then ends once its values total 1 MiB."}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 200, default: 50}, description: "The page size."}
-        - {name: cursor, in: query, schema: {type: string}, description: "The `next` field of the previous page."}
+        - {name: cursor, in: query, schema: {type: string}, description: "The `next` field of the previous page, or any text after which the keys should begin."}
         - {$ref: "#/components/parameters/Consistency"}
         - {$ref: "#/components/parameters/ConsistencyQuery"}
         - {$ref: "#/components/parameters/Index"}
