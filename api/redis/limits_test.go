@@ -204,6 +204,34 @@ func TestParts_HandleManyKeys(t *testing.T) {
 	})
 }
 
+func TestBudget_LargeDeletesTakeTurns(t *testing.T) {
+	inFakeTime(t, func(cfg *redis.Config) { cfg.Store = fewChanges{cfg.Store} }, func(t *testing.T, s *served, p *pipes) {
+		keys, resume := s.fill(t, 1000, 1), make(chan struct{})
+		var running atomic.Int64
+		s.store.Fail = func(method string) error {
+			if method == "ChangeValues" {
+				running.Add(1)
+				<-resume
+			}
+			return nil
+		}
+		for some := range slices.Chunk(keys, 200) {
+			c := p.dial(t)
+			c.Send(with("DEL", some)...)
+			must.Do(t, c.Flush())
+			defer func() {
+				if got := c.next(); got != "(integer) 200" {
+					t.Errorf("got %s", got)
+				}
+			}()
+		}
+		if synctest.Wait(); running.Load() != 2 {
+			t.Errorf("%d deletes run at once", running.Load())
+		}
+		close(resume)
+	})
+}
+
 func TestBudget_SlowClientsLoseItOnlyToOthers(t *testing.T) {
 	for name, stall := range map[string]func(c *connection, keys []string){
 		"doesn't read": func(c *connection, keys []string) { c.Send(with("MGET", keys)...); _ = c.Flush() },

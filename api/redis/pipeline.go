@@ -118,7 +118,7 @@ func (c *conn) executePipelined(steps []step, kind access) {
 	clear(steps) // they refer to values
 }
 
-// executeInParts executes a command whose keys are too much for one request. Each part is small, so it needs no budget, and
+// executeInParts executes a command whose keys are too much for one request. Each read is small, so it needs no budget, and
 // MGET sends a part's values before it reads the next ones.
 func (c *conn) executeInParts(cmd *command, args [][]byte) {
 	part, keys, streams := make([]step, 1), args[1:], cmd.loads != 0
@@ -132,6 +132,9 @@ func (c *conn) executeInParts(cmd *command, args [][]byte) {
 		c.srv.prepare(st, cmd, slices.Concat(args[:1], keys[:n]))
 		err := c.request(part, st.access(), false)
 		switch {
+		case err == errLargeRewrite && !c.reserve(session.MaxValueReadBytes): // many of these at once would all time out
+			fault = errLoading
+			continue
 		case n > 1 && errors.Is(err, session.ErrPayloadTooLarge):
 			n /= 2
 			continue
