@@ -65,6 +65,7 @@ info:
     mark is allowed. If the body is optional, you can omit it along with its `Content-Type`.
 
     Duplicate or unknown fields, invalid UTF-8, unpaired surrogates, and data after the object get 400. A `Content-Encoding` gets 415.
+    IDs are stored and shown to staff, so a write also gets 400 if a user ID, tenant, subject, or owner contains a token, a key, or a JWT.
 
     Durations are strings with a unit, such as `"90s"`, `"30m"`, `"24h"`, or `"30d"`. Times are in RFC 3339 format.
 
@@ -92,8 +93,6 @@ info:
 
     Routes that don't list the header ignore it. Repeating them does no harm, except that a backup is made or restored again, and a
     webhook gets another test message.
-
-    Below feature level 7, a retried login gets a new token that replaces the earlier one, and a retry always repeats a multi-step write.
 
     ## Errors
 
@@ -296,7 +295,7 @@ paths:
       tags: [tokens]
       summary: Store a provider's tokens with the session.
       description: |
-        Needs a service key with `Holdfast-Session`, and feature level 6. The tokens replace any earlier ones, are stored encrypted, and
+        Needs a service key with `Holdfast-Session`. The tokens replace any earlier ones, are stored encrypted, and
         end with the session. Backups and events never contain them. With a `refresh_token`, `issuer` and `client_id` must match the
         nodes' `--auth-oidc-issuer` and `--auth-oidc-client-id`. An impersonated session gets 403 `impersonated`. Other fields of the
         provider's token response are ignored.
@@ -319,7 +318,7 @@ paths:
                 access_token: {type: string, description: "Both tokens together are limited to 64 KiB."}
                 refresh_token: {type: [string, "null"], description: "The provider's refresh token."}
                 expires_in: {type: [integer, "null"], minimum: 0, description: "Seconds until the access token expires. Without it, the token is refreshed every 5 minutes. Some providers send a fraction or a string, which work too."}
-                refresh_expires_in: {type: [integer, "null"], minimum: 0, description: "Seconds until the refresh token expires, or 0 if it doesn't. Also read as `refresh_token_expires_in`. Ignored below feature level 7."}
+                refresh_expires_in: {type: [integer, "null"], minimum: 0, description: "Seconds until the refresh token expires, or 0 if it doesn't. Also read as `refresh_token_expires_in`."}
                 issuer: {type: [string, "null"], description: "The provider that issued the tokens, in up to 512 bytes."}
                 client_id: {type: [string, "null"], description: "The client for which it issued them, in up to 512 bytes."}
       responses:
@@ -911,7 +910,7 @@ paths:
         - {name: tenant_has_key, in: query, schema: {type: boolean, enum: [false]}, description: "Only those outside the tenants that have or had a key. Needs a key without a tenant."}
         - {name: email, in: query, schema: {type: string, minLength: 1}, description: "The session's whole `email`, ignoring the case of ASCII letters. Send `+` as `%2B`."}
         - {name: name, in: query, schema: {type: string, minLength: 1}, description: "The session's whole login `name`, ignoring the case of ASCII letters."}
-        - {name: search, in: query, schema: {type: string, minLength: 1}, description: "A part of `user_id`, `email`, or `name`, ignoring case, accents, and spaces. Nodes up to release 0.7.0 ignore it, and send no `searched_to`."}
+        - {name: search, in: query, schema: {type: string, minLength: 1}, description: "A part of `user_id`, `email`, or `name`, ignoring case, accents, and spaces."}
         - {name: address, in: query, schema: {type: string}, description: "An IP address, a network such as `192.0.2.0/24`, or the beginning of an address: of the session's last client, or of its first."}
         - {name: device, in: query, schema: {type: string}, description: "A part of `device.name`, `device.user_agent`, `device.label`, or the name in the console, such as `Safari on iPhone`, ignoring case."}
         - {name: label, in: query, schema: {type: string}, description: "A part of `device.label`, ignoring case."}
@@ -953,7 +952,7 @@ paths:
                     type: string
                     format: date-time
                     description: The login time of the oldest session that was read to find those that match a filter. It's omitted for a `--no-tenant` key, and for a tenant's key with `user_id`.
-                  searched_share: {type: number, minimum: 0, maximum: 1, description: "The fraction of all sessions that a search read for this page. Add up the pages to show progress. It's 0 with `user_id`, `tenant_id`, or a limited key. Nodes up to release 0.8.0 omit it."}
+                  searched_share: {type: number, minimum: 0, maximum: 1, description: "The fraction of all sessions that a search read for this page. Add up the pages to show progress. It's 0 with `user_id`, `tenant_id`, or a limited key."}
         default: {$ref: "#/components/responses/Problem"}
     patch:
       operationId: patchUserSessions
@@ -1009,8 +1008,7 @@ paths:
         sessions only once for all addresses. Pages and the throttle work as in `GET /api/sessions/`: a page can be empty, so
         send the same body again as long as the response has `next`.
 
-        A session must also match every filter in the query. Release 0.9.0 ignores these filters.
-        Nodes up to release 0.8.0 respond with 404. Continue with `GET /api/sessions/?email=` for each address, from the same cursor.
+        A session must also match every filter in the query.
       x-codeSamples:
         - lang: Shell
           source: |
@@ -1614,17 +1612,17 @@ paths:
       tags: [items]
       summary: Create or replace an item.
       description: |
-        The body is the value: any bytes, up to 512 KiB (64 KiB below feature level 9). `If-None-Match: *` only creates the item, and `If-Match` only
+        The body is the value: any bytes, up to 512 KiB. `If-None-Match: *` only creates the item, and `If-Match` only
         replaces it. If the condition fails, the response is 412 `version_conflict`. Writes get 503 `upgrade_pending` until all members support items.
 
         With `Holdfast-Login`, the item is linked to a session of that user in the key's tenant, and whatever ends one ends the other. A new login
         counts toward the user's limit, so the response may be `session_limit`. Later puts keep the link, with or without the header, until the
-        owner or the user changes. Below feature level 8, the header is ignored, and the response lacks `Holdfast-Session-Id`.
+        owner or the user changes.
 
         To give a login a new key, put the new key with `Holdfast-Login: user=ada&replaces=OLD_KEY&session=ID`, where ID is the `Holdfast-Session-Id`
         that you read with the old key. If that session has ended, the response is 404, and nothing changes. Otherwise, the session moves, the old key
         is deleted, and the response has `Holdfast-Moved`. If another request has moved it first, the same user gets a second session, and may exceed
-        the limit by four. Without `session`, or below feature level 9, the old item stays for up to a minute, so delete it yourself.
+        the limit by four. Without `session`, the old item stays for up to a minute, so delete it yourself.
       x-codeSamples:
         - lang: Shell
           source: |
@@ -1713,7 +1711,7 @@ paths:
       summary: Link an existing login to a session.
       description: |
         Creates the session regardless of the user's limit, and leaves the item's value and ETag unchanged. The user defaults to the item's owner.
-        An item is skipped if it's already linked, has no user, is empty, or expires within a minute. Needs feature level 8.
+        An item is skipped if it's already linked, has no user, is empty, or expires within a minute.
       x-after: putItem
       x-codeSamples:
         - lang: Shell
@@ -2163,7 +2161,7 @@ paths:
                 additionalProperties: false
                 properties:
                   events: {type: array, items: {$ref: "#/components/schemas/TimelineEvent"}}
-                  complete_since: {type: string, format: date-time, description: "No event since then is missing. It is the present time while the cluster records no timeline, because a member runs an earlier release."}
+                  complete_since: {type: string, format: date-time, description: "No event since then is missing."}
                   elections: {type: integer, minimum: 0, description: "Changes of the leader since `since`, also beyond `limit`."}
                   longest_pause_ms: {type: integer, minimum: 0, description: The longest pause of writes at one of them.}
         default: {$ref: "#/components/responses/Problem"}
@@ -2443,7 +2441,7 @@ paths:
       tags: [users]
       summary: Log everyone out.
       description: |
-        Needs an operator key and feature level 6. Revokes all sessions, or those of one tenant or time window, with one write and one audit
+        Needs an operator key. Revokes all sessions, or those of one tenant or time window, with one write and one audit
         entry. Like "log out everywhere", it returns once no node accepts the sessions. Their `revoked` events follow at the pace of the
         webhooks, and counts include the sessions until then.
 
@@ -2500,9 +2498,9 @@ paths:
       tags: [users]
       summary: Erase users.
       description: |
-        Needs an operator key and feature level 6. Logs the user out everywhere, in all tenants, and deletes their events, login history, and
+        Needs an operator key. Logs the user out everywhere, in all tenants, and deletes their events, login history, and
         the items they own in any namespace. Only the time of the logout stays. If `done` is false, repeat the request.
-        `tenant_id` and `namespaces` limit the erasure, and need feature level 7.
+        `tenant_id` and `namespaces` limit the erasure.
 
         If the ID occurs both in a tenant that has or had its own key and elsewhere, it may be several people. The request then fails with
         409 `change_refused`, unless it has `tenant_id` or `all_tenants`.
@@ -2712,7 +2710,7 @@ paths:
                 additionalProperties: false
                 properties:
                   keys: {type: array, items: {$ref: "#/components/schemas/Key"}}
-                  missing_nodes: {type: array, items: {type: string}, description: "Members whose files aren't in the list, because they don't respond or run an older release."}
+                  missing_nodes: {type: array, items: {type: string}, description: "Members whose files aren't in the list, because they don't respond."}
         default: {$ref: "#/components/responses/Problem"}
     post:
       operationId: createKey
@@ -2724,8 +2722,7 @@ paths:
         retry. A cluster can have 4,096 valid keys, each with its own name.
 
         The response is 409 `change_refused` if the key was revoked, because a revoked key never becomes valid again. The same goes for a service
-        key that would reach another service key's sessions, unless both have the same `tenant`, or `same_app_as` names the other key. It's 503
-        `upgrade_pending` below feature level 5, or with `no_tenant`, below level 7.
+        key that would reach another service key's sessions, unless both have the same `tenant`, or `same_app_as` names the other key.
       parameters:
         - {name: same_app_as, in: query, description: "Comma-separated names of service keys whose app the new key belongs to. It may share whatever logins they share.", schema: {type: string}}
       x-codeSamples:
@@ -3002,8 +2999,7 @@ paths:
       tags: [webhooks]
       summary: Create a webhook.
       description: |
-        The webhook gets events from now on. Only `url` is required. A cluster can have 32 webhooks. The response is 503 `upgrade_pending`
-        below feature level 3.
+        The webhook gets events from now on. Only `url` is required. A cluster can have 32 webhooks.
       x-codeSamples:
         - lang: Shell
           source: |
@@ -3477,7 +3473,7 @@ components:
     ItemKey: {name: key, in: path, required: true, description: "1 to 512 bytes of UTF-8 without control characters, percent-encoded; a slash in the key is `%2F`. `.` and `..` are rejected. Do not use a credential as a key, because proxies log paths: use its SHA-256.", schema: {type: string}}
     TTL: {name: Holdfast-TTL, in: header, required: true, description: "The item's time to live in seconds, at most 400 days.", schema: {type: integer, minimum: 1, maximum: 34560000}}
     Owner: {name: Holdfast-Owner, in: header, description: "The item's owner, by which items can be listed and deleted; at most 256 bytes of UTF-8. HTTP removes spaces around a header's value.", schema: {type: string, maxLength: 256}}
-    Login: {name: Holdfast-Login, in: header, description: "Whose login the item contains, encoded like a query string: `user=ada`. Add the provider's `iss`, `sub`, and `sid` for back-channel logout. From feature level 9 on, `email` and `name` let operators find the user: if you send either, both are replaced, and an invalid value is dropped. Send only a verified address, because `revoke-user --email` trusts it. A put can change the login's key with `replaces` and `session`.", schema: {type: string}}
+    Login: {name: Holdfast-Login, in: header, description: "Whose login the item contains, encoded like a query string: `user=ada`. Add the provider's `iss`, `sub`, and `sid` for back-channel logout. `email` and `name` let operators find the user: if you send either, both are replaced, and an invalid value is dropped. Send only a verified address, because `revoke-user --email` trusts it. A put can change the login's key with `replaces` and `session`.", schema: {type: string}}
     OwnerQuery: {name: owner, in: query, description: "The item's owner, for names with surrounding spaces or control characters. Takes precedence over `Holdfast-Owner`.", schema: {type: string, maxLength: 256}}
   headers:
     ETag: {description: "The quoted version of the session's data. Another session may have the same version.", required: true, schema: {type: string, pattern: "^\"[1-9][0-9]*\"$"}}
@@ -3804,16 +3800,16 @@ components:
           items: {type: string}
         writable_keys:
           type: [array, "null"]
-          description: "The only top-level fields of `data` that the user may write; `[]` for none. Without it, the nodes' `--writable-keys` applies, which is empty by default. At most 8 KiB in total. Needs a service key and feature level 6."
+          description: "The only top-level fields of `data` that the user may write; `[]` for none. Without it, the nodes' `--writable-keys` applies, which is empty by default. At most 8 KiB in total. Needs a service key."
           maxItems: 256
           items: {type: string}
-        app: {type: [string, "null"], pattern: "^[a-z0-9._-]{0,64}$", description: "The application that the session is valid for at `/auth/check`. Like `email` and `groups`, it needs a service key and feature level 6. No request can change it."}
+        app: {type: [string, "null"], pattern: "^[a-z0-9._-]{0,64}$", description: "The application that the session is valid for at `/auth/check`. Like `email` and `groups`, it needs a service key. No request can change it."}
         email: {type: [string, "null"], maxLength: 256, description: The address that applications get. Set it only if it's verified.}
-        name: {type: [string, "null"], maxLength: 256, description: The login name that applications get. Needs a service key and feature level 7.}
+        name: {type: [string, "null"], maxLength: 256, description: The login name that applications get. Needs a service key.}
         groups: {type: [array, "null"], maxItems: 128, items: {type: string, minLength: 1}, description: "The groups that applications get, with at most 4 KiB in total."}
         remember:
           type: [boolean, "null"]
-          description: "Whether the cookie outlives the browser. Without it, `--cookie-max-age` decides. It doesn't change the timeouts. From feature level 6, the session stores the choice, which then also applies to rotated tokens."
+          description: "Whether the cookie outlives the browser. Without it, `--cookie-max-age` decides. It doesn't change the timeouts. The session stores the choice, which then also applies to rotated tokens."
     Session:
       type: object
       additionalProperties: false
