@@ -39,7 +39,7 @@ beforeAll(() => {
 afterAll(() => reader.forget());
 
 test("the shop of docs/frontend.md lets ada in, and shows what she has chosen and paid for", async () => {
-  reader.follow("## The first login", "See also [Log in with Auth0");
+  reader.follow("## The first login", "\n# Log in with Auth0");
   reader.compile();
   expect(await leadsTo(show("app/account/page.tsx"))).toBe("/login?return_to=%2Faccount");
   expect(await leadsTo(submit("app/login/page.tsx", { user: "ada", password: "wrong" }))).toBe("/login");
@@ -86,7 +86,7 @@ describe("its login at an OpenID provider", () => {
     vi.stubGlobal("fetch", (url: string | URL, init?: RequestInit) =>
       (String(url).startsWith(issuer) ? provider.fetch : cluster)(url, init),
     );
-    reader.follow("## The first login", "See also [Log in with Auth0");
+    reader.follow("## The first login", "\n# Log in with Auth0");
     for (const route of ["app/login/callback/route.ts", "app/logout/route.ts"]) reader.write(route, shown(route));
     reader.follow("## Use your own sign-in page", "\n## ");
     reader.compile();
