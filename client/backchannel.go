@@ -7,8 +7,7 @@ import (
 )
 
 // BackchannelLogout forwards an identity provider's logout token (OpenID Connect Back-Channel Logout 1.0) to the
-// cluster. Forwarding the same token again changes nothing. Nodes of earlier releases refuse a repeated token with
-// CodeInvalidRequest, even if the first attempt succeeded.
+// cluster. Forwarding the same token again changes nothing.
 func (c *Client) BackchannelLogout(ctx context.Context, logoutToken string) (*Revoked, error) {
 	form := &content{"application/x-www-form-urlencoded", []byte(url.Values{"logout_token": {logoutToken}}.Encode())}
 	a, err := c.service(nil).write(ctx, writeRequest{method: http.MethodPost, path: "/api/backchannel-logout/"}, form, terms{})

@@ -108,7 +108,7 @@ const (
 	streamResetTime    = 5 * time.Second // if a stream lasted longer, earlier failures do not delay the next attempt
 
 	// streamIdleTimeout is the maximum silence on a stream. Nodes send a comment every 15 s. A frozen node reports no
-	// rotation, so the stream must reconnect within the old token's 30 s of grace, or nodes up to 0.12.0 revoke the session.
+	// rotation, so the stream must reconnect within the old token's 30 s of grace.
 	streamIdleTimeout = 20 * time.Second
 )
 
@@ -137,7 +137,7 @@ func (c *caller) follow(ctx context.Context, path string, t terms, last ...Event
 				yield(Event{}, err)
 				return
 			case rotated != "" && rotated == c.sentToken():
-				return // another client has replaced the token: nodes up to 0.12.0 would take the old one for stolen
+				return // another client has replaced the token, so this one is about to become invalid
 			}
 			sender.nodes.fail(node, err)
 			if failures++; time.Since(began) > streamResetTime {

@@ -9,7 +9,6 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 	"unicode"
 	"unicode/utf8"
@@ -78,7 +77,7 @@ func (i *Items) Get(ctx context.Context, key string, options ...Option) (*Item, 
 }
 
 // Set creates or replaces an item and returns its ETag. The ttl is rounded up to whole seconds. The value may have
-// 512 KiB, or 64 KiB below feature level 9.
+// 512 KiB.
 func (i *Items) Set(ctx context.Context, key string, value []byte, ttl time.Duration, options ...Option) (etag string, err error) {
 	a, err := i.put(ctx, key, value, ttl, "", i.caller.terms.with(options))
 	if err != nil {
@@ -91,7 +90,7 @@ func (i *Items) Set(ctx context.Context, key string, value []byte, ttl time.Dura
 // the option Owner. If the login has ended, Move stores nothing and returns ErrSessionInvalid.
 //
 // Pass the SessionID that you read from the old key. The move is then one step, and succeeds even if a concurrent request has
-// moved the login first. Without it, or below feature level 9, only one of these requests succeeds.
+// moved the login first. Without it, only one of these requests succeeds.
 func (i *Items) Move(ctx context.Context, from, sessionID, to string, value []byte, ttl time.Duration, options ...Option) error {
 	t := i.caller.terms.with(options)
 	if t.owner == "" || from == "" || from == to {
@@ -110,7 +109,7 @@ func (i *Items) Move(ctx context.Context, from, sessionID, to string, value []by
 		return err
 	}
 	err = i.Delete(ctx, from, IfMatch("*"))
-	if errors.Is(err, ErrVersionConflict) { // nodes below feature level 8 don't check the old key
+	if errors.Is(err, ErrVersionConflict) { // another request has deleted the old key first
 		return cmp.Or[error](i.Delete(ctx, to), ErrSessionInvalid)
 	}
 	return err
@@ -126,20 +125,11 @@ func (i *Items) put(ctx context.Context, key string, value []byte, ttl time.Dura
 	if t.absent {
 		header.Set("If-None-Match", "*")
 	}
-	links := t.linked && t.owner != ""
-	if links {
+	if t.linked && t.owner != "" {
 		header.Set("Holdfast-Login", "user="+url.QueryEscape(t.owner)+t.profile+move)
 	}
-	a, err := i.write(ctx, http.MethodPut, key, owned, header, &content{t.contentType, value}, t)
-	if err == nil && links && a.header.Get("Holdfast-Session-Id") == "" {
-		warnUnlinked()
-	}
-	return a, err
+	return i.write(ctx, http.MethodPut, key, owned, header, &content{t.contentType, value}, t)
 }
-
-var warnUnlinked = sync.OnceFunc(func() {
-	slog.Warn("logins work, but Holdfast can't link them to sessions yet: upgrade all nodes, and then adopt the logins")
-})
 
 // NewItem is an item for SetMany.
 type NewItem struct {
@@ -256,8 +246,7 @@ func (i *Items) write(ctx context.Context, method, key, rest string, header http
 }
 
 // setOwner sets the owner in a header. If a header cannot carry the owner unchanged, for example because HTTP removes
-// surrounding spaces, it also returns a query with the owner. Nodes prefer the query. Nodes of the first release know
-// only the header, so the header is set too.
+// surrounding spaces, it also returns a query with the owner. Nodes prefer the query.
 func setOwner(header http.Header, owner string) string {
 	text := strings.TrimFunc(owner, func(r rune) bool { return r <= ' ' })
 	if strings.ContainsFunc(text, unicode.IsControl) {

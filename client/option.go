@@ -37,7 +37,6 @@ type terms struct {
 	waitAll     bool
 	rotate      bool
 	replaces    secret.Text
-	lenient     bool
 	force       string // "true" or ""
 	dryRun      string // "true" or ""
 }
@@ -145,7 +144,7 @@ func LinkSession() Option {
 
 // Profile sets the email address and the name of a linked session, by which operators find its user. Send only an address that you
 // have verified: otherwise, someone could enter another person's address, and an operator would take them for that person. Invalid
-// values count as empty. Without this option, the session keeps its profile. Nodes below feature level 9 ignore it.
+// values count as empty. Without this option, the session keeps its profile.
 func Profile(email, name string) Option {
 	field := func(text string) string {
 		if len(text) > 1024 {
@@ -185,10 +184,4 @@ func Rotate() Option {
 // Replaces makes Client.Create end the browser's previous session, to which this token belongs.
 func Replaces(token string) Option {
 	return func(t *terms) { t.replaces = secret.Hide(token) }
-}
-
-// Lenient makes Client.Create and UserSession.Impersonate leave out WritableKeys instead of failing while the cluster
-// is below feature level 6. The returned session shows whether it has the list.
-func Lenient() Option {
-	return func(t *terms) { t.lenient = true }
 }

@@ -18,14 +18,10 @@ type ProviderTokens struct {
 }
 
 // SetProviderTokens stores the provider's tokens with the session. They're encrypted, never reach a browser or a backup, and end
-// with the session. It needs a service key and feature level 6.
+// with the session. It needs a service key.
 func (s *UserSession) SetProviderTokens(ctx context.Context, tokens ProviderTokens, options ...Option) error {
 	w := writeRequest{method: http.MethodPut, path: sessionsPath + "current/provider-tokens/", subject: s.subject()}
 	_, err := s.caller.writeJSON(ctx, w, tokens, s.caller.terms.with(options))
-	if needsNewerNode(err) {
-		tokens.RefreshExpiresIn = 0
-		_, err = s.caller.writeJSON(ctx, w, tokens, s.caller.terms.with(options))
-	}
 	return err
 }
 

@@ -70,16 +70,15 @@ type NewSession struct {
 	Auth            *Auth
 	Carry           []string // keys of Data to copy from the anonymous session that the new one replaces (option Replaces)
 	// WritableKeys lists the only top-level fields of Data that the user may write. An empty list allows none, and nil
-	// allows those in the nodes' --writable-keys. A list needs feature level 6.
+	// allows those in the nodes' --writable-keys.
 	WritableKeys []string
 	// Remember is the user's choice whether the cookie outlives the browser. It doesn't change the timeouts. If it is
 	// nil, the cookie's settings decide.
 	Remember *bool
-	// App is the application that the session opens behind forward authentication, which passes Email and Groups on to it. They
-	// need feature level 6.
+	// App is the application that the session opens behind forward authentication, which passes Email and Groups on to it.
 	App, Email string
 	Groups     []string
-	// Name is the login name that the application gets. It needs feature level 7.
+	// Name is the login name that the application gets.
 	Name string
 }
 

@@ -58,11 +58,5 @@ func (i Impersonation) MarshalJSON() ([]byte, error) {
 // key.
 func (s *UserSession) Impersonate(ctx context.Context, i Impersonation, options ...Option) (*Created, error) {
 	w := writeRequest{method: http.MethodPost, path: sessionsPath + "impersonate/", subject: s.subject()}
-	t := s.caller.terms.with(options)
-	created, err := s.caller.begin(ctx, w, i, t)
-	if !t.lenient || !needsNewerNode(err) {
-		return created, err
-	}
-	i.WritableKeys = nil
-	return s.caller.begin(ctx, w, i, t)
+	return s.caller.begin(ctx, w, i, s.caller.terms.with(options))
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/client/internal/secret"
@@ -107,23 +106,11 @@ func (c *caller) create(ctx context.Context, session NewSession, options []Optio
 	// If a token is sent, the cluster also ends the session of this token. So the subject of the write is that session.
 	// Otherwise this client's later reads could return it as live.
 	w := writeRequest{method: http.MethodPost, path: sessionsPath + "create/", subject: sessionID(c.sentToken())}
-	t := c.terms.with(options)
-	created, err := c.begin(ctx, w, session, t)
-	if !needsNewerNode(err) {
-		return created, err
-	}
-	session.Remember = nil
-	if t.lenient {
-		session.WritableKeys = nil
-	}
-	return c.begin(ctx, w, session, t)
+	return c.begin(ctx, w, session, c.terms.with(options))
 }
 
 // begin sends a write that creates a session.
 func (c *caller) begin(ctx context.Context, w writeRequest, body any, t terms) (*Created, error) {
-	if t.lenient {
-		w.header = http.Header{"Prefer": {"handling=lenient"}}
-	}
 	a, err := c.writeJSON(ctx, w, body, t)
 	created, err := decode[Created](a, err)
 	if err == nil {
@@ -131,14 +118,6 @@ func (c *caller) begin(ctx context.Context, w writeRequest, body any, t terms) (
 		c.client.written.note(sessionID(created.Token), created.Index)
 	}
 	return created, err
-}
-
-// needsNewerNode reports whether a node of an older release has rejected an optional field.
-func needsNewerNode(err error) bool {
-	var rejected *Error
-	return errors.As(err, &rejected) && slices.Contains([]string{
-		`unknown member "remember"`, `unknown member "writable_keys"`, `unknown member "refresh_expires_in"`,
-	}, rejected.Detail)
 }
 
 // list returns a page of the caller's own sessions. With only a service key, it returns the sessions of the given user.

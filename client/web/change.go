@@ -46,7 +46,6 @@ func (s *Sessions) SignIn(w http.ResponseWriter, r *http.Request, session holdfa
 		v.login.CompareAndSwap(nil, &replacement{old, time.Now()})
 	}
 	user := s.hf.Session(created.Token, slices.Concat(v.context, []holdfast.Option{holdfast.WithIndex(created.Index)})...)
-	created.Session.Remember = cmp.Or(created.Session.Remember, session.Remember) // an old cluster doesn't store it
 	v.setLate(late)
 	s.keep(w, v, user, &holdfast.Refreshed{Token: created.Token, Session: created.Session})
 	return created.Session, nil

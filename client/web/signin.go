@@ -91,20 +91,10 @@ func (s *Sessions) create(ctx context.Context, old string, session holdfast.NewS
 	if session.Auth == nil && session.UserID != "" {
 		session.Auth = &holdfast.Auth{Time: time.Now()}
 	}
-	if session.WritableKeys == nil && s.config.BrowserWritable != nil {
-		session.WritableKeys, options = s.config.BrowserWritable, append(options, holdfast.Lenient())
+	if session.WritableKeys == nil {
+		session.WritableKeys = s.config.BrowserWritable
 	}
-	created, err := s.hf.Create(ctx, session, options...)
-	if err != nil {
-		return nil, err
-	}
-	if session.WritableKeys != nil && created.Session.WritableKeys == nil {
-		s.warnOnce(ctx, "the cluster is below feature level 6, so it doesn't enforce BrowserWritable for new sessions: upgrade all nodes")
-	}
-	if session.Remember != nil && created.Session.Remember == nil {
-		s.warnOnce(ctx, "the cluster is below feature level 6, so Remember lasts only until the token is replaced: upgrade all nodes")
-	}
-	return created, nil
+	return s.hf.Create(ctx, session, options...)
 }
 
 // wasReplaced reports whether a login has replaced this token during a request, or at most lateTime before it arrived.

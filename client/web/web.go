@@ -27,8 +27,8 @@ type Config struct {
 	// Cookie configures the cookies. New panics if browsers would refuse them.
 	Cookie Cookie
 	// BrowserWritable lists the only fields of a session's data that its user may write, through a node or with
-	// holdfast.SessionAuthority. An empty list allows none. It applies to new sessions without NewSession.WritableKeys,
-	// once the cluster is at feature level 6. Default: the nodes' --writable-keys, or else none.
+	// holdfast.SessionAuthority. An empty list allows none. It applies to new sessions without NewSession.WritableKeys.
+	// Default: the nodes' --writable-keys, or else none.
 	BrowserWritable []string
 	// CacheFor is how long the middleware may reuse a session that this process has read. The maximum is one second.
 	// Writes by this process or this browser are visible at once. Changes by others, including a logout, are visible

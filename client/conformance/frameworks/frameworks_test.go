@@ -227,7 +227,6 @@ var scenarios = []scenario{
 	needs("DevicesOfAGuest", devicesOfAGuest, holdfastCluster),
 
 	needs("WritableFields", writableFields, ownSessions),
-	needs("OlderNodes", olderNodes, ownSessions),
 	needs("StepUp", requireStepUp, stepUp),
 	needs("ImpersonatorIsLimited", impersonatorIsLimited, ownSessions),
 	needs("StaffReturnsToItsOwnSession", staffReturnsToItsOwnSession, ownSessions, impersonation),

@@ -30,21 +30,6 @@ func writableFields(t *testing.T, s *shop) {
 	}
 }
 
-func olderNodes(t *testing.T, s *shop) {
-	second, link := s.second()
-	link.isOld.Store(true)
-	defer link.isOld.Store(false)
-	b := second.browser(t)
-	if login := b.post("/login", body{"user": newUser(), "remember": false}).want(200); login.cookie().MaxAge != 0 {
-		login.failf("want a cookie that ends with the browser")
-	}
-	b.get("/account").want(200)
-	second.wantWarning(t, "below feature level 6, so it doesn't enforce")
-	second.wantWarning(t, "lasts only until the token is replaced")
-	// A list for one login isn't left out.
-	second.browser(t).post("/login", body{"user": newUser(), "writable_keys": []string{}}).want(400)
-}
-
 func requireStepUp(t *testing.T, s *shop) {
 	b := s.loggedIn(t, newUser())
 	b.get("/recent").want(200)

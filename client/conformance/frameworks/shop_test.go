@@ -1,13 +1,11 @@
 package frameworks
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/rand"
 	"encoding/json"
 	"encoding/pem"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -125,27 +123,22 @@ func (s *shop) wantWarning(t *testing.T, text string) {
 	})
 }
 
-// link is a proxy with TLS between a shop and one node. It can pretend that the node is down, or of an older release.
+// link is a proxy with TLS between a shop and one node. It can pretend that the node is down.
 type link struct {
-	env           []string // makes a shop use the link
-	isDown, isOld atomic.Bool
+	env    []string // makes a shop use the link
+	isDown atomic.Bool
 }
 
 func newLink(t *testing.T, cluster *nodes.Cluster) *link {
 	l := &link{}
 	proxy := httputil.NewSingleHostReverseProxy(must.Get(url.Parse(cluster.Nodes[0].URL))(t))
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		sent, _ := io.ReadAll(r.Body) // the node rejects a body that is cut off
-		r.Body = io.NopCloser(bytes.NewReader(sent))
 		if l.isDown.Load() {
-			reject(w, http.StatusServiceUnavailable, "no_leader", "there is no leader")
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(http.StatusServiceUnavailable)
+			problem := body{"status": http.StatusServiceUnavailable, "code": "no_leader", "detail": "there is no leader"}
+			_ = json.NewEncoder(w).Encode(problem) // the shop notices a missing body
 			return
-		}
-		for _, field := range []string{`"remember"`, `"writable_keys"`} {
-			if l.isOld.Load() && bytes.Contains(sent, []byte(field)) {
-				reject(w, http.StatusBadRequest, "invalid_request", "unknown member "+field)
-				return
-			}
 		}
 		proxy.ServeHTTP(w, r)
 	}))
@@ -154,10 +147,4 @@ func newLink(t *testing.T, cluster *nodes.Cluster) *link {
 	must.Do(t, os.WriteFile(authority, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600))
 	l.env = []string{"HOLDFAST_ADDR=" + server.URL, "SSL_CERT_FILE=" + authority, "NODE_EXTRA_CA_CERTS=" + authority}
 	return l
-}
-
-func reject(w http.ResponseWriter, status int, code, detail string) {
-	w.Header().Set("Content-Type", "application/problem+json")
-	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(body{"status": status, "code": code, "detail": detail}) // the shop notices a missing body
 }

@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -122,38 +121,16 @@ func withGorilla(t *testing.T, items *holdfast.Items) func(context.Context, stri
 	}
 }
 
-// olderNodes is a transport that removes what nodes below a feature level ignore in the header Holdfast-Login.
-type olderNodes struct {
-	*twin.Twin
-	ignored *regexp.Regexp
-}
-
-func (o olderNodes) RoundTrip(r *http.Request) (*http.Response, error) {
-	r = r.Clone(r.Context())
-	r.Header.Set("Holdfast-Login", o.ignored.ReplaceAllString(r.Header.Get("Holdfast-Login"), ""))
-	return o.Twin.RoundTrip(r)
-}
-
-const (
-	level9 = `^$`
-	level8 = `&(session|email|name)=[^&]*`
-	level7 = `.*`
-)
-
-// inBothStores runs a test with each store at each of the feature levels.
-func inBothStores(t *testing.T, test func(*testing.T, site), levels ...string) {
-	names := map[string]string{level9: "9", level8: "8", level7: "7"}
+// inBothStores runs a test with each store.
+func inBothStores(t *testing.T, test func(*testing.T, site)) {
 	for name, with := range map[string]func(*testing.T, *holdfast.Items) func(context.Context, string) request{"scs": withSCS, "gorilla": withGorilla} {
-		for _, level := range levels {
-			t.Run(name+" at level "+names[level], func(t *testing.T) {
-				cluster := twin.New(twin.Config{})
-				hf := must.Get(holdfast.New(holdfast.Config{Key: twin.Key, Transport: olderNodes{cluster, regexp.MustCompile(level)}}))(t)
-				defer hf.Close()
-				operator := cluster.Client()
-				defer operator.Close()
-				test(t, site{t, cluster, hf, operator, with(t, hf.Items("shop"))})
-			})
-		}
+		t.Run(name, func(t *testing.T) {
+			cluster := twin.New(twin.Config{})
+			hf, operator := cluster.Client(), cluster.Client()
+			defer hf.Close()
+			defer operator.Close()
+			test(t, site{t, cluster, hf, operator, with(t, hf.Items("shop"))})
+		})
 	}
 }
 
@@ -178,7 +155,6 @@ func (s site) sessionsOf(user string) []*holdfast.Session {
 
 func (s site) revoke(user string) {
 	must.Get(s.operator.User(user).RevokeAll(s.t.Context()))(s.t)
-	must.Get(s.operator.Items("shop").DeleteOwned(s.t.Context(), user))(s.t) // for level 7
 }
 
 func TestRenew_KeepsTheSession(t *testing.T) {
@@ -194,7 +170,7 @@ func TestRenew_KeepsTheSession(t *testing.T) {
 		if all := s.sessionsOf("ada"); len(all) != 1 || all[0].ID != id {
 			t.Errorf("got the sessions %+v, want only %s", all, id)
 		}
-	}, level9, level8)
+	})
 }
 
 func TestRenew_DoesNotUndoALogout(t *testing.T) {
@@ -212,7 +188,7 @@ func TestRenew_DoesNotUndoALogout(t *testing.T) {
 			t.Errorf("the keys %q are left", page.Keys)
 		}
 		s.want(s.logIn(cookie, "ada"), "ada") // with the password
-	}, level9, level8, level7)
+	})
 }
 
 func TestRenew_OverlappingRequestsBothSucceed(t *testing.T) {
@@ -226,7 +202,7 @@ func TestRenew_OverlappingRequestsBothSucceed(t *testing.T) {
 				s.want(r.save(), "ada")
 			}
 		}
-	}, level9)
+	})
 }
 
 func TestRenew_ChangesTheUser(t *testing.T) {
@@ -240,7 +216,7 @@ func TestRenew_ChangesTheUser(t *testing.T) {
 			t.Errorf("%d sessions are left", left)
 		}
 		s.want(s.logIn(cookie, "bob"), "bob")
-	}, level9, level8, level7)
+	})
 }
 
 func TestRenew_PasswordChangeKeepsOnlyItsOwnBrowser(t *testing.T) {
@@ -264,7 +240,7 @@ func TestRenew_PasswordChangeKeepsOnlyItsOwnBrowser(t *testing.T) {
 			logOut(context.Background())
 			s.want(own.save(), "ada")
 		}
-	}, level9, level8)
+	})
 }
 
 // As behind a proxy that speaks HTTP/2 to the application.
@@ -294,7 +270,7 @@ func TestPasswordChange_SparesNoOtherRequestOnItsConnection(t *testing.T) {
 			s.want(late.save(), "")
 			s.want(own.save(), "ada")
 		}
-	}, level9, level8)
+	})
 }
 
 func TestRevokeOthers_NeedsNoConnection(t *testing.T) {
@@ -305,7 +281,7 @@ func TestRevokeOthers_NeedsNoConnection(t *testing.T) {
 		s.want(thief.save(), "")
 		s.want(own.save(), "ada")
 		s.want(old, "")
-	}, level9, level8, level7)
+	})
 }
 
 func TestRevokeOthers_OfAnotherUserDoesNotUndoALogout(t *testing.T) {
@@ -316,7 +292,7 @@ func TestRevokeOthers_OfAnotherUserDoesNotUndoALogout(t *testing.T) {
 			t.Errorf("RevokeOthers returns %v", err)
 		}
 		s.want(r.save(), "")
-	}, level9)
+	})
 }
 
 func TestDelete_AllowsANewLoginOnlyIfTheRequestEndedTheOld(t *testing.T) {
@@ -332,7 +308,7 @@ func TestDelete_AllowsANewLoginOnlyIfTheRequestEndedTheOld(t *testing.T) {
 		_ = late.destroy() // only scs reports that the login has ended
 		late.setUser("ada")
 		s.want(late.save(), "")
-	}, level9)
+	})
 }
 
 func TestRenew_SecondClickOnLogOutContinuesAsAGuest(t *testing.T) {
@@ -346,7 +322,7 @@ func TestRenew_SecondClickOnLogOutContinuesAsAGuest(t *testing.T) {
 		if page := must.Get(s.hf.Items("shop").Keys(t.Context()))(t); len(page.Keys) != 2 {
 			t.Errorf("got the keys %q, want a guest session for each click", page.Keys)
 		}
-	}, level9)
+	})
 }
 
 // captureLog returns what the default logger prints until the test ends.
@@ -367,7 +343,7 @@ func TestSave_WarnsWhenItDropsALogin(t *testing.T) {
 		if strings.Count(logged.String(), "WARN session not saved") != 1 {
 			t.Errorf("the log has %q", logged)
 		}
-	}, level9)
+	})
 }
 
 func TestProfile_PanicDoesNotFailTheLogin(t *testing.T) {
@@ -377,7 +353,7 @@ func TestProfile_PanicDoesNotFailTheLogin(t *testing.T) {
 		if len(s.sessionsOf("broken")) != 1 || !strings.Contains(logged.String(), "no such account") {
 			t.Errorf("got the sessions %+v, and the log has %q", s.sessionsOf("broken"), logged)
 		}
-	}, level9)
+	})
 }
 
 func TestProfile_ReachesTheSession(t *testing.T) {
@@ -386,5 +362,5 @@ func TestProfile_ReachesTheSession(t *testing.T) {
 		if got := s.sessionsOf("ada")[0]; got.Email != "ada@example.com" || got.Name != "Name" {
 			t.Errorf("got %+v", got)
 		}
-	}, level9)
+	})
 }

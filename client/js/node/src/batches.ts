@@ -112,7 +112,7 @@ export class Batches {
     calls.forEach(({ request, resolve }, i) => resolve(results?.[i] ?? this.#attempt(node, request, patience)));
   }
 
-  /** Returns a result for each call, or undefined if it must go alone. Throws if an older node or a proxy doesn't know batches. */
+  /** Returns a result for each call, or undefined if it must go alone. Throws if the batch is rejected, as a proxy may do. */
   async #together(node: string, calls: Call[], patience: Patience): Promise<(Answer | UnavailableError | undefined)[]> {
     // Each write has its own Idempotency-Key. This one only tells load balancers that they may send the batch again.
     const headers: Request["headers"] = { Authorization: this.#authorization, "Content-Type": "application/json", "Idempotency-Key": crypto.randomUUID() };

@@ -9,8 +9,7 @@ import type { Wait } from "./warnings.js";
 
 /**
  * Limits in milliseconds: until a stream is open, and then between two chunks of data. Nodes send a comment every 15 s.
- * A frozen node reports no rotation, so the stream must reconnect within the old token's 30 s of grace, or nodes up to
- * 0.12.0 revoke the session.
+ * A frozen node reports no rotation, so the stream must reconnect within the old token's 30 s of grace.
  */
 const openTimeout = 6_000;
 const silenceTimeout = 20_000;
@@ -82,7 +81,7 @@ export async function* follow<Event extends SessionEvent>(
         timedOut = error.code === "timeout";
       }
       if (rotated !== undefined && rotated === scope.token) {
-        return; // the token was rotated: nodes up to 0.12.0 would take the old one for stolen
+        return; // the token was rotated, so this one is about to become invalid
       }
       nodes.failed(node);
       failures = performance.now() - began > stableTime ? 1 : failures + 1;

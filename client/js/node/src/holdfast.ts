@@ -73,10 +73,10 @@ export class Holdfast {
     body: CreateSession<Data> = {},
     context: CreateContext = {},
   ): Promise<Created<Data>> {
-    const { replaces, idempotencyKey, lenient, ...rest } = context;
+    const { replaces, idempotencyKey, ...rest } = context;
     if (replaces !== undefined) {
       try {
-        return await create(new Scope(this.#transport, rest, { token: replaces }), body, { idempotencyKey, lenient });
+        return await create(new Scope(this.#transport, rest, { token: replaces }), body, { idempotencyKey });
       } catch (error) {
         if (!(error instanceof HoldfastError) || error.code !== "forbidden") {
           throw error;
@@ -85,7 +85,7 @@ export class Holdfast {
       // The cluster has refused to replace the old session, because it belongs to another user. End it first.
       await this.session(replaces, rest).revoke();
     }
-    return create(new Scope(this.#transport, rest), body, { idempotencyKey, lenient });
+    return create(new Scope(this.#transport, rest), body, { idempotencyKey });
   }
 
   /**

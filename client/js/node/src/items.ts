@@ -54,9 +54,6 @@ export function itemsOf(scope: Scope, namespace: string): StoreItems {
       if (options.login?.replaces?.key) {
         scope.transport.written.note(subjectOf(at(options.login.replaces.key), undefined), answer.index);
       }
-      if (options.login && !answer.headers.get("holdfast-session-id")) {
-        scope.transport.warnings.unlinked();
-      }
       return { ...version(answer), created: answer.status === 201, ...(answer.headers.get("holdfast-moved") && { moved: true }) };
     },
     async delete(key, { ifMatch, ...options } = {}) {
@@ -139,8 +136,8 @@ function value(answer: Answer, textOnly = false): Value {
 
 /**
  * Returns the owner of an item as a header. HTTP strips white space around a header's value and allows no control
- * characters. An owner that a header cannot carry unchanged is also sent in the query, which nodes prefer. Nodes of the
- * first release read only the header. Bun 1.3 sends characters outside ASCII as other bytes.
+ * characters. An owner that a header cannot carry unchanged is also sent in the query, which nodes prefer.
+ * Bun 1.3 sends characters outside ASCII as other bytes.
  */
 function owned(owner: string = ""): { header: string | undefined; query: { owner?: string } } {
   const text = owner.replace(/^[\0- ]+|[\0- ]+$/g, "");

@@ -59,16 +59,9 @@ export interface WriteOptions {
    * call.
    */
   idempotencyKey?: string | undefined;
-  /**
-   * For a new session: leaves out `writable_keys` instead of failing while the cluster is below feature level 6. The
-   * returned session shows whether it has the list.
-   */
-  lenient?: boolean | undefined;
 }
 
 export interface CreateContext extends Context {
-  /** As in `WriteOptions`. */
-  lenient?: boolean | undefined;
   /** The token that the browser has sent. Its session ends when the new one begins. */
   replaces?: string | undefined;
   idempotencyKey?: string | undefined;

@@ -185,7 +185,7 @@ export async function orNull<T>(call: Promise<T>, code: "session_invalid" | "not
 
 /**
  * Returns the text of an argument. Throws if there is none: a call for the user "[object Object]" would succeed without
- * any effect, and older nodes list everything for an empty user or owner.
+ * any effect.
  */
 export function required(name: string, value: unknown): string {
   const text = idText(value);

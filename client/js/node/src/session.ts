@@ -42,12 +42,8 @@ export function tokenSession<Data extends object = AnyData>(
       return (await scope.ask("/api/tokens/", withDurations(request), options)).json();
     },
     async setProviderTokens({ access_token, refresh_token, expires_in, refresh_expires_in, issuer, client_id }, options = {}) {
-      const tokens = { access_token, refresh_token, expires_in, issuer, client_id };
-      const send = (body: object): Promise<Answer> => scope.write("PUT", `${current}provider-tokens/`, options, body);
-      await send({ ...tokens, refresh_expires_in }).catch((error: unknown) => {
-        const olderNode = error instanceof HoldfastError && error.detail === 'unknown member "refresh_expires_in"';
-        return olderNode ? send(tokens) : Promise.reject(error);
-      });
+      const tokens = { access_token, refresh_token, expires_in, refresh_expires_in, issuer, client_id };
+      await scope.write("PUT", `${current}provider-tokens/`, options, tokens);
     },
     async accessToken(options = {}) {
       return (await scope.ask(`${current}access-token/`, {}, options)).json<{ access_token: string }>().access_token;
@@ -117,21 +113,14 @@ export async function stepUp<Data extends object>(
   return stepped;
 }
 
-/** Sends a write that creates a session. If the node is of an older release, sends it again without optional fields. */
+/** Sends a write that creates a session. */
 export async function begin<Data extends object>(
   scope: Scope,
   path: string,
   body: CreateSession<Data> | Impersonate<Data>,
-  { lenient, ...options }: WriteOptions,
+  options: WriteOptions,
 ): Promise<Created<Data>> {
-  const send = (fields: object): Promise<Answer> =>
-    scope.write("POST", path, options, { ...withDurations(body), ...fields }, lenient ? { Prefer: "handling=lenient" } : {});
-  const answer = await send({}).catch((error: unknown) => {
-    if (!(error instanceof HoldfastError && /^unknown member "(?:remember|writable_keys)"$/.test(error.detail ?? ""))) {
-      throw error;
-    }
-    return send({ remember: undefined, ...(lenient && { writable_keys: undefined }) });
-  });
+  const answer = await scope.write("POST", path, options, withDurations(body));
   const made = answer.json<Omit<Created<Data>, "index">>();
   scope.transport.written.note(sessionId(made.token), answer.index);
   return { ...made, index: answer.index! };

@@ -54,7 +54,7 @@ export interface UserSession<Data extends object = AnyData> {
    * keeps tokens, and renews them in time.
    */
   shortToken(request: ShortTokenRequest, options?: CallOptions): Promise<ShortToken>;
-  /** Stores the identity provider's tokens with the session, encrypted. They end with it. Needs feature level 6. */
+  /** Stores the identity provider's tokens with the session, encrypted. They end with it. */
   setProviderTokens(tokens: ProviderTokens, options?: WriteOptions): Promise<void>;
   /**
    * Returns a valid access token of the identity provider, which the cluster refreshes if necessary. The session is still valid
@@ -149,7 +149,7 @@ export interface Items {
     created: boolean;
     /** The id of the linked session. */
     sessionId?: string;
-    /** True if the cluster has deleted the key in `login.replaces`. Below feature level 9, the caller must delete it. */
+    /** True if the cluster has deleted the key in `login.replaces`. */
     moved?: boolean;
   }>;
   /** Deletes an item. Also succeeds if the item does not exist. */

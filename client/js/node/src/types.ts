@@ -114,20 +114,20 @@ export interface CreateSession<Data extends object = AnyData> {
   };
   /** The keys of `data` to copy from an anonymous session, whose token is in the option `replaces`. */
   carry?: string[];
-  /** The only top-level fields of `data` that the user may write; `[]` for none. Needs feature level 6. */
+  /** The only top-level fields of `data` that the user may write; `[]` for none. */
   writable_keys?: readonly string[] | undefined;
   /**
    * The user's choice whether the cookie outlives the browser. It doesn't change the timeouts. Default: the cookie's
    * option `maxAge` decides.
    */
   remember?: boolean | undefined;
-  /** The application that the session opens behind forward authentication. Needs feature level 6, as do the next two. */
+  /** The application that the session opens behind forward authentication. */
   app?: string | undefined;
   /** The verified address that the application gets. */
   email?: string | undefined;
   /** The groups that the application gets. */
   groups?: readonly string[] | undefined;
-  /** The login name that the application gets. Needs feature level 7. */
+  /** The login name that the application gets. */
   name?: string | undefined;
 }
 

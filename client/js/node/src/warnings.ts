@@ -12,7 +12,6 @@ export class Warnings {
   readonly log: (message: string) => void;
   readonly #addresses: readonly string[];
   #last = -Infinity;
-  #unlinked = false;
 
   constructor(log: ((message: string) => void) | undefined, addresses: readonly string[]) {
     this.log = log ?? ((message) => console.warn(message));
@@ -40,14 +39,6 @@ export class Warnings {
     const proxied = hosts.filter((host) => !direct.some((name) => name === "*" || host.endsWith(name)));
     if (inUse && (env["http_proxy"] || env["HTTP_PROXY"]) && proxied.length > 0) {
       this.log(`the proxy in HTTP_PROXY sees HOLDFAST_KEY: add ${proxied.join()} to NO_PROXY`);
-    }
-  }
-
-  /** Reports once that the cluster has stored a login without creating its session. */
-  unlinked(): void {
-    if (!this.#unlinked) {
-      this.#unlinked = true;
-      this.log("logins work, but Holdfast can't link them to sessions yet: upgrade all nodes, and then adopt the logins");
     }
   }
 

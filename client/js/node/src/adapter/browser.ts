@@ -4,7 +4,7 @@ import type { UserSession } from "../surface.js";
 import type { AnyData, CreateSession, Impersonate, LoginDetails, Patch, ProviderTokens, Session } from "../types.js";
 import type { ConfiguredAttributes } from "./cookie.js";
 import type { CookieAttributes, Cookies } from "./cookies.js";
-import { signInOnce, wasReplaced, withSiteDefaults } from "./sign-in.js";
+import { signInOnce, wasReplaced, withWritableKeys } from "./sign-in.js";
 import type { Site as Application } from "./site.js";
 import type { StreamLimit } from "./stream-limit.js";
 
@@ -128,7 +128,7 @@ export class Browser<Data extends object = AnyData> {
     }
     const made = await signInOnce(this.#application, create, { ...this.context, replaces: this.token });
     this.#application.lateTokens.delete(this.#request);
-    this.keepToken(made.token, { remember: create.remember, ...made.session }); // an old cluster doesn't store the choice
+    this.keepToken(made.token, made.session);
     this.keepIndex(made.index);
     return made.session;
   }
@@ -191,7 +191,7 @@ export class Browser<Data extends object = AnyData> {
   async impersonate(request: Impersonate<Data>): Promise<Session<Data>> {
     this.#expectResponse();
     const staff = signedIn(this.session());
-    const made = await withSiteDefaults(this.#application, request, (body, options) => staff.impersonate(body, options));
+    const made = await staff.impersonate(withWritableKeys(this.#application, request));
     [this.#acting, this.#own] = [true, this.token];
     this.keepToken(made.token, made.session);
     this.keepIndex(made.index);

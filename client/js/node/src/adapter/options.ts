@@ -16,8 +16,8 @@ export interface WebOptions<Data extends object = AnyData> extends HoldfastOptio
   /**
    * The only fields of `data` that users may change: with `useSession().update()`, with the option `fromBrowser`, or
    * by calling a node. Don't list a field that your server trusts, such as `subscription_plan`. Each new session stores
-   * the list, once the cluster is at feature level 6. Without this option, `useSession().update()` can change nothing,
-   * and the nodes accept only the fields in their `--writable-keys`.
+   * the list. Without this option, `useSession().update()` can change nothing, and the nodes accept only the fields
+   * in their `--writable-keys`.
    */
   browserWritable?: readonly (keyof Data & string)[] | undefined;
   /**

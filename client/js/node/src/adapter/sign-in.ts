@@ -1,6 +1,6 @@
 import { HoldfastError, UnavailableError, VersionConflictError } from "../errors.js";
 import { serviceKeyOf } from "../holdfast.js";
-import type { CreateContext, WriteOptions } from "../options.js";
+import type { CreateContext } from "../options.js";
 import { Seal } from "../stores/seal.js";
 import { nameOf, type Name } from "../stores/texts.js";
 import type { Created, Items } from "../surface.js";
@@ -43,8 +43,7 @@ export async function signInOnce<Data extends object>(
   const { holdfast, signIns: items } = site;
   const { replaces } = context;
   const serviceKey = serviceKeyOf(holdfast);
-  const begin = (): Promise<Created<Data>> =>
-    withSiteDefaults(site, withTime(create), (body, options) => holdfast.create(body, { ...context, ...options }));
+  const begin = (): Promise<Created<Data>> => holdfast.create(withWritableKeys(site, withTime(create)), context);
   if (!replaces || !create.user_id || !serviceKey) {
     return begin();
   }
@@ -80,22 +79,9 @@ export async function wasReplaced(site: Site<any>, token: string | undefined, ar
   return !!item && repetitionSeconds - item.ttl <= (performance.now() - arrived) / 1000 + lateSeconds;
 }
 
-/** Creates a session with the site's list of writable fields, and warns of what the cluster can't store yet. */
-export async function withSiteDefaults<Body extends Pick<CreateSession, "writable_keys" | "remember">, Data extends object>(
-  site: Site<any>,
-  body: Body,
-  create: (body: Body, options: WriteOptions) => Promise<Created<Data>>,
-): Promise<Created<Data>> {
-  const lenient = !body.writable_keys && !!site.writableKeys;
-  const made = await create(lenient ? { ...body, writable_keys: site.writableKeys } : body, { lenient });
-  const tooOld = (effect: string): void => site.warnOnce(`the cluster is below feature level 6, so ${effect}: upgrade all nodes`);
-  if (lenient && !made.session.writable_keys) {
-    tooOld("it doesn't enforce browserWritable for new sessions");
-  }
-  if (typeof body.remember === "boolean" && made.session.remember === undefined) {
-    tooOld("`remember` lasts only until the token is replaced");
-  }
-  return made;
+/** Adds the site's list of writable fields, unless the new session has its own. */
+export function withWritableKeys<Body extends Pick<CreateSession, "writable_keys">>(site: Site<any>, body: Body): Body {
+  return body.writable_keys || !site.writableKeys ? body : { ...body, writable_keys: site.writableKeys };
 }
 
 /**

@@ -142,8 +142,7 @@ function storageOf(texts: Texts, links?: Linking): HoldfastStorage {
 
 /**
  * This text is appended to a value that was set without a time to live. Every item expires, so reading a value with
- * this ending extends its expiry. The text is white space, which JSON allows at the end, so earlier releases can read
- * the value too.
+ * this ending extends its expiry. The text is white space, which JSON allows at the end.
  */
 const withoutEnd = "\n\t\n";
 

@@ -12,13 +12,12 @@ export interface Serializer {
 /** The stored form of a session: the encrypted id, and either the session's fields or the text of a serializer. */
 export type Stored = Partial<SessionData> & { id?: string | undefined; serialized?: string };
 
-/** A session is stored without its encrypted id if it's within `roomForId` bytes below a limit. Older nodes have the first. */
-const limits = [65_536, mostBytes];
+/** A session is stored without its encrypted id if it's within `roomForId` bytes below the limit. */
 const roomForId = 536;
 
 function hasRoomForId(json: string): boolean {
   const bytes = Buffer.byteLength(json);
-  return !limits.some((limit) => bytes > limit - roomForId && bytes <= limit);
+  return bytes <= mostBytes - roomForId || bytes > mostBytes;
 }
 
 /** Converts between the sessions of express-session and their stored form. */
@@ -29,7 +28,7 @@ export class StoredSessions {
   /**
    * Spaces after the encrypted id say what was sent with a login: one for the owner, one for claims, and two for a profile.
    * After the application sets one of these options, a session therefore counts as changed, and its next request saves it.
-   * Base64 decoders ignore spaces, so earlier releases can read the id, too.
+   * Base64 decoders ignore spaces.
    */
   ownedMark: string = " ";
 

@@ -120,7 +120,7 @@ export interface WebHoldfast<Data extends object = AnyData> {
    * @holdfast/node/tokens keeps and renews the token.
    */
   shortToken(request: Request | IncomingMessage, wanted: ShortTokenRequest): Promise<ShortToken>;
-  /** Stores the identity provider's tokens with the session, encrypted. They end with it. Needs feature level 6. */
+  /** Stores the identity provider's tokens with the session, encrypted. They end with it. */
   setProviderTokens(request: Request | IncomingMessage, tokens: ProviderTokens): Promise<void>;
   /**
    * Returns a valid access token of the identity provider, which the cluster refreshes if necessary. The session is still valid

@@ -36,7 +36,7 @@ export interface Listed<Found> {
 /** The most keys that a node returns at once. It also bounds the concurrent calls for a page. */
 const pageSize = 200;
 
-/** The maximum size of an item. Below feature level 9, it's 64 KiB. */
+/** The maximum size of an item. */
 export const mostBytes: number = 512 * 1024;
 
 /** The maximum lifetime of an item in seconds. Browsers have the same limit for cookies: 400 days. */

@@ -480,16 +480,6 @@ describe("express-session", () => {
   }
   const problem = (status: number, code: string): Response => Response.json({ code }, { status, headers: { "Content-Type": "application/problem+json" } });
 
-  test("deletes the old id itself if the nodes are too old to do so", async () => {
-    const shop = linkedShop((login) => login.replace(/&session=[^&]*/, ""));
-    const browser = await shop.logIn("ada");
-    const old = browser.copy();
-    await shop.ask(browser, "/login", { user: "ada" });
-    expect([await shop.see(browser), await shop.see(old)]).toEqual([{ user: "ada" }, {}]);
-    await shop.run(browser, async (request) => (await twin.user("ada").revokeAll(), await regenerate(request), (request.session.user = "ada")));
-    expect(await shop.see(browser)).toEqual({});
-  });
-
   test("regenerate logs out even if the disks are too full for a move", async () => {
     const shop = linkedShop((login) => (login.includes("replaces") ? problem(507, "disk_low") : login));
     const browser = await shop.logIn("ada");
