@@ -32,8 +32,8 @@ import { withSignInPath, type NextOptions } from "./options.js";
 import { sessionProxy, type Proxy } from "./proxy.js";
 import { configuredBasePath, signInAddress, stepUpAddress, wholeAddress } from "./return-path.js";
 
-/** The core of `NextSessions`. Applications implement it in their mocks, so new members belong in `NextSessions`. */
-export interface NextHoldfast<Data extends object = AnyData> {
+/** The result of `createHoldfast`, for use on the server only. */
+export interface NextSessions<Data extends object = AnyData> {
   /**
    * Returns the visitor's session, or null if the visitor is signed out. Several calls in one request read the session
    * only once. Throws if no node can answer: show an error page, and do not treat the visitor as signed out.
@@ -155,10 +155,6 @@ export interface NextHoldfast<Data extends object = AnyData> {
   strictProxy: Proxy;
   /** The client for everything else: other sessions of a user, items, events. */
   holdfast: Holdfast;
-}
-
-/** The result of `createHoldfast`, for use on the server only. */
-export interface NextSessions<Data extends object = AnyData> extends NextHoldfast<Data> {
   /**
    * Returns the headers for calling your own backend as this visitor: the address, the user agent, and the token of the
    * session that `auth` returns. Never pass them to a client component or to another company's server.
@@ -179,9 +175,6 @@ export type SignedIn<Data extends object = AnyData> = Session<Data> & { user_id:
 /** Creates the session functions of a Next.js application. Call it once, in a module that your other modules import. */
 export function createHoldfast(options?: NextOptions): NextSessions;
 export function createHoldfast<Data extends object = AnyData>(options?: NextOptions<Data>): NextSessions<Data>;
-// Calls use the signatures above. These let a mock of this function return only a `NextHoldfast`.
-export function createHoldfast(options?: NextOptions): NextHoldfast;
-export function createHoldfast<Data extends object = AnyData>(options?: NextOptions<Data>): NextHoldfast<Data>;
 export function createHoldfast<Data extends object = AnyData>(options: NextOptions<Data> = {}): NextSessions<Data> {
   const { signInPath = "/login", stepUpPath = signInPath, consistency: usual = "local" } = options;
   if (usual !== "local" && usual !== "strong") {
@@ -222,7 +215,7 @@ export function createHoldfast<Data extends object = AnyData>(options: NextOptio
   // share one read. Elsewhere it returns a new object for each call: an action may write between two calls of `auth`,
   // and the second one must read the change.
   const reads = cache((): Reads<Data> => ({}));
-  const auth: NextHoldfast<Data>["auth"] = async ({ consistency = usual } = {}) => {
+  const auth: NextSessions<Data>["auth"] = async ({ consistency = usual } = {}) => {
     const done = reads();
     // React's cache also works inside `unstable_cache`, whose result all visitors share. `cookies` throws there.
     if ((done.strong || done.local) && !served.getStore()) await expectCookies();

@@ -1,4 +1,4 @@
-export { createHoldfast, type NextHoldfast, type NextSessions, type SignedIn } from "./holdfast.js";
+export { createHoldfast, type NextSessions, type SignedIn } from "./holdfast.js";
 export type { Handler, Handlers, RefreshHandlers } from "./handlers.js";
 export type { RouteWrapper } from "./handlers.js";
 export type { NextOptions } from "./options.js";

@@ -1,5 +1,5 @@
 import { createTwin, type Twin } from "@holdfast/node/testing";
-import { createHoldfast, loginParameters, type NextHoldfast } from "@holdfast/next";
+import { createHoldfast, loginParameters, type NextSessions } from "@holdfast/next";
 import { NextRequest, NextResponse } from "next/server";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { beforeEach, expect, test } from "vitest";
@@ -7,7 +7,7 @@ import { Browser } from "./browser.js";
 import { Visitor } from "./visitor.js";
 
 let twin: Twin;
-let holdfast: NextHoldfast;
+let holdfast: NextSessions;
 let browser: Browser;
 
 beforeEach(() => {

@@ -8,4 +8,4 @@ export { type Impersonation, type NeededLogin, type StepUp, useImpersonation, us
 export { SessionError } from "./request.js";
 export type { DataKeys } from "./keys.js";
 export type { Patch, Session, SessionData } from "./session.js";
-export type { Actions, Aliases, Freshness, Known, SessionState } from "./state.js";
+export type { Actions, Freshness, Known, SessionState } from "./state.js";

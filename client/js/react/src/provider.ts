@@ -6,7 +6,7 @@ import {
 import { attach } from "./attach.js";
 import type { DataKeys } from "./data-keys.js";
 import type { Session, SessionData } from "./session.js";
-import type { Aliases, SessionState } from "./state.js";
+import type { SessionState } from "./state.js";
 import { Store } from "./store.js";
 
 export interface SessionProviderProps {
@@ -55,9 +55,6 @@ export function useProvided(): Provided {
 }
 
 /** Returns the session, and functions that change it. */
-export function useSession<Data extends object = SessionData>(): SessionState<Data> & Aliases<Data>;
-// Calls use the first signature. Mocking libraries use the last one.
-export function useSession<Data extends object = SessionData>(): SessionState<Data>;
 export function useSession<Data extends object = SessionData>(): SessionState<Data> {
   const { store } = useProvided();
   return useSyncExternalStore(store.subscribe, () => store.state, () => store.first) as SessionState<Data>;

@@ -22,12 +22,6 @@ export interface Freshness {
   isRefreshing: boolean;
 }
 
-/** `useSession` also returns these. They aren't in `SessionState`, so that an application's mocks can omit them. */
-export interface Aliases<Data extends object = SessionData> {
-  /** Another name for `update`. */
-  updateSession: Actions<Data>["update"];
-}
-
 /** These functions are the same objects in each render, so they can be dependencies of an effect. */
 export interface Actions<Data extends object = SessionData> {
   /**
@@ -38,6 +32,8 @@ export interface Actions<Data extends object = SessionData> {
   update(patch: Patch<Data>, options?: { ifMatch?: number | undefined }): Promise<Session<Data>>;
   /** Reads the session again, including the latest writes of other processes. Never rejects: errors are in `error`. */
   update(): Promise<Session<Data> | null>;
+  /** Another name for `update`. */
+  updateSession: Actions<Data>["update"];
   /** Resets the idle timeout, up to the absolute expiry. Resolves to null if the session has ended. Never rejects. */
   refresh(): Promise<Session<Data> | null>;
   /** Ends the session in all tabs. Rejects if that fails: the user is then still signed in. */

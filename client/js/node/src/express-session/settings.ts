@@ -23,26 +23,23 @@ export interface HoldfastStoreOptions extends StoreOptions {
    * address that the application hasn't verified: a user could pose as someone else to support staff.
    */
   profile?: ((session: SessionData) => Profile | null | undefined) | undefined;
-  /** Lifetime in seconds of a session whose cookie has no maxAge. Default: 1 day. */
-  ttl?: number | undefined;
+  /**
+   * Lifetime in seconds of a session whose cookie has no maxAge. Default: 1 day. A function returns the lifetime of each
+   * session, and takes precedence over the expiry of the cookie.
+   */
+  ttl?: number | ((session: SessionData) => number) | undefined;
   /** Default: JSON. With another serializer, concurrent changes of one session are not merged: the last write wins. */
   serializer?: Serializer | undefined;
   /** If true, a request that changes nothing does not extend the session. Default: false. */
   disableTouch?: boolean | undefined;
 }
 
-/** Options with a function that returns the lifetime of each session. */
-export interface LifetimeOptions extends Omit<HoldfastStoreOptions, "ttl"> {
-  /** Returns the lifetime in seconds. It takes precedence over the expiry of the cookie. */
-  ttl: (session: SessionData) => number;
-}
-
 /** Applies the options to a session: whose it is, and how long it lives. */
 export class Settings {
-  readonly #options: HoldfastStoreOptions | LifetimeOptions;
+  readonly #options: HoldfastStoreOptions;
   readonly #stored: StoredSessions;
 
-  constructor(options: HoldfastStoreOptions | LifetimeOptions, stored: StoredSessions) {
+  constructor(options: HoldfastStoreOptions, stored: StoredSessions) {
     this.#options = options;
     this.#stored = stored;
     options.linkSessions && this.requireUser("linkSessions needs");

@@ -1,5 +1,5 @@
 import type { Holdfast } from "@holdfast/node";
-import { HoldfastStore, type HoldfastStoreOptions, type LifetimeOptions } from "@holdfast/node/express-session";
+import { HoldfastStore, type HoldfastStoreOptions } from "@holdfast/node/express-session";
 import express, { type NextFunction, type Request } from "express";
 import session, { type SessionData } from "express-session";
 import { once } from "node:events";
@@ -36,7 +36,7 @@ export class Shop {
       resave = false,
       saveUninitialized = false,
       ...options
-    }: (HoldfastStoreOptions | LifetimeOptions) & { resave?: boolean; saveUninitialized?: boolean } = {},
+    }: HoldfastStoreOptions & { resave?: boolean; saveUninitialized?: boolean } = {},
   ) {
     this.store = new HoldfastStore({ holdfast, user: ({ user }) => user, ...options });
     const cookie = { maxAge: 3_600_000 };
