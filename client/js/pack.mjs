@@ -55,7 +55,7 @@ function stage(name, more) {
       manifest.peerDependencies[dependency] = "*"; // with a range, npm fails to upgrade the files
       (manifest.peerDependenciesMeta ??= {})[dependency] = { optional: true }; // otherwise, Bun 1.3 asks the registry
     } else {
-      manifest.dependencies[dependency] = `^${version}`;
+      manifest.dependencies[dependency] = manifest.dependencies[dependency].replace(/\d.*/, version); // exact, or with ^
     }
   }
   return finish({ ...manifest, ...more });

@@ -7,6 +7,7 @@ const file = (path: string): string => fileURLToPath(new URL(path, import.meta.u
 
 /** Tests import the sources of the packages, not the build output. */
 const alias = [
+  { find: /^@holdfast\/node\/internal$/, replacement: file("node/src/internal.ts") },
   { find: /^@holdfast\/node\/(.+)$/, replacement: file("node/src/$1/index.ts") },
   { find: /^@holdfast\/next\/edge$/, replacement: file("next/src/edge.ts") },
   { find: /^@holdfast\/next\/oidc$/, replacement: file("next/src/oidc/index.ts") },

@@ -2,7 +2,7 @@
 // packages contain their types: in strict TypeScript, an import without types is an error.
 import { createHoldfast as createNext, type SignedIn } from "@holdfast/next";
 import { SessionProvider } from "@holdfast/next/client";
-import { Application } from "@holdfast/node/adapter";
+import { Application } from "@holdfast/node/internal";
 import { HoldfastStore as Auth0Store } from "@holdfast/node/auth0";
 import { holdfastStorage } from "@holdfast/node/better-auth";
 import { HoldfastStore as ExpressStore } from "@holdfast/node/express-session";

@@ -9,7 +9,7 @@ import {
   type ShortToken,
   type ShortTokenRequest,
 } from "@holdfast/node";
-import { Application, HeaderCookies, type Browser, type WebOptions } from "@holdfast/node/adapter";
+import { Application, HeaderCookies, type Browser, type WebOptions } from "@holdfast/node/internal";
 import { createVerifier, type TokenClaims } from "@holdfast/node/tokens";
 import { NextResponse, type NextRequest } from "next/server.js";
 

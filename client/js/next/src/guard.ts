@@ -6,7 +6,7 @@ import {
   reply,
   type BrowserOf,
   type Requirements,
-} from "@holdfast/node/adapter";
+} from "@holdfast/node/internal";
 import type { Session } from "@holdfast/node";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { NextOptions, SignInPath } from "./options.js";

@@ -6,7 +6,7 @@ import {
   type Application,
   type Browser,
   type BrowserHandler,
-} from "@holdfast/node/adapter";
+} from "@holdfast/node/internal";
 import { readable } from "./outage.js";
 
 export type Handler = (request: Request) => Promise<Response>;

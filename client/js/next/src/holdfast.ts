@@ -20,7 +20,7 @@ import {
   recent,
   type Browser,
   type Requirements,
-} from "@holdfast/node/adapter";
+} from "@holdfast/node/internal";
 import { toNodeHandler, type NodeHandler } from "@holdfast/node/routes";
 import { cookies, headers } from "next/headers.js";
 import { AsyncLocalStorage } from "node:async_hooks";

@@ -1,5 +1,5 @@
 import type { AnyData } from "@holdfast/node";
-import type { WebOptions } from "@holdfast/node/adapter";
+import type { WebOptions } from "@holdfast/node/internal";
 
 export type SignInPath = string | ((returnTo: string) => string);
 

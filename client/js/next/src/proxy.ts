@@ -1,5 +1,5 @@
 import { HoldfastError } from "@holdfast/node";
-import { failure, type Application } from "@holdfast/node/adapter";
+import { failure, type Application } from "@holdfast/node/internal";
 import { NextResponse, type NextRequest } from "next/server.js";
 import { returnTo } from "./guard.js";
 import type { NextOptions, SignInPath } from "./options.js";

@@ -1,4 +1,4 @@
-import type { StepUp } from "@holdfast/node/adapter";
+import type { StepUp } from "@holdfast/node/internal";
 import type { SignInPath } from "./options.js";
 
 /** Returns the `basePath` of next.config.js. The compiler of Next.js replaces the variable with its value. */

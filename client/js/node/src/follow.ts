@@ -1,7 +1,7 @@
-import { Answer } from "./answer.js";
+import { Answer } from "./transport/answer.js";
 import { HoldfastError, UnavailableError } from "./errors.js";
 import type { FollowOptions } from "./options.js";
-import { AttemptTimeout, pause } from "./attempt-timeout.js";
+import { AttemptTimeout, pause } from "./transport/attempt-timeout.js";
 import type { Scope } from "./scope.js";
 import { type Message, messages } from "./sse.js";
 import type { EventType, SessionEvent } from "./types.js";

@@ -16,7 +16,7 @@ import { requireIfPresent, Scope, withQuery } from "./scope.js";
 import { sessionById, tokenSession } from "./session.js";
 import type { Created, EventPage, Items, Login, SessionById, User, UserSession } from "./surface.js";
 import { SessionTokens, type TokenSource } from "./tokens/source.js";
-import { Transport } from "./transport.js";
+import { Transport } from "./transport/transport.js";
 import type { AnyData, CreateSession, Introspection, SessionEvent, ShortTokenRequest, Stats } from "./types.js";
 import { create, jwtLogin, userSessions } from "./user.js";
 

@@ -1,10 +1,10 @@
-import type { Answer } from "./answer.js";
+import type { Answer } from "./transport/answer.js";
 import { HoldfastError } from "./errors.js";
 import type { CallOptions, PageOptions, WriteOptions } from "./options.js";
 import { address, agent, orNull, required, requireIfPresent, type Scope, withQuery } from "./scope.js";
 import type { ItemLogin, Items, Value } from "./surface.js";
 import { wellFormed } from "./well-formed.js";
-import { subjectOf } from "./written.js";
+import { subjectOf } from "./transport/written.js";
 
 /** The options of `get` in the stores of this package. With `textOnly`, the `value` of a text item may be empty, which saves a copy. */
 export type StoreReading = CallOptions & { textOnly?: boolean };

@@ -1,11 +1,12 @@
-import type { Answer } from "./answer.js";
+import type { Answer } from "./transport/answer.js";
 import { HoldfastError } from "./errors.js";
 import { idText } from "./id-text.js";
 import { later } from "./log-index.js";
 import type { CallOptions, Context, WriteOptions } from "./options.js";
-import type { Request, Transport } from "./transport.js";
+import type { Request } from "./transport/request.js";
+import type { Transport } from "./transport/transport.js";
 import { wellFormed, wellFormedJSON } from "./well-formed.js";
-import { subjectOf } from "./written.js";
+import { subjectOf } from "./transport/written.js";
 
 /**
  * The credential of the user on whose behalf a request is made: a session token or a login JWT. Undefined if a service

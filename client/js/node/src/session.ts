@@ -1,4 +1,4 @@
-import type { Answer } from "./answer.js";
+import type { Answer } from "./transport/answer.js";
 import { withDurations } from "./duration.js";
 import { HoldfastError } from "./errors.js";
 import { follow } from "./follow.js";
@@ -6,9 +6,9 @@ import type { Context, PageOptions, RevokeAllOptions, WriteOptions } from "./opt
 import { pastedId } from "./pasted.js";
 import { orNull, Scope, withQuery } from "./scope.js";
 import type { Created, Device, SessionById, SessionPage, UserSession } from "./surface.js";
-import type { Transport } from "./transport.js";
+import type { Transport } from "./transport/transport.js";
 import type { AnyData, CreateSession, Impersonate, LoginDetails, OwnEvent, Revoked, Session } from "./types.js";
-import { sessionId } from "./written.js";
+import { sessionId } from "./transport/written.js";
 
 const current = "/api/sessions/current/";
 

@@ -1,5 +1,5 @@
 import { Holdfast } from "@holdfast/node";
-import { Application } from "@holdfast/node/adapter";
+import { Application } from "@holdfast/node/internal";
 import { expect, test } from "vitest";
 import cases from "../../../testdata/addresses.json" with { type: "json" }; // as in the tests of nodes and other clients
 

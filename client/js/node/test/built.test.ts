@@ -34,8 +34,7 @@ test.for<[string, string[], boolean]>([
   const [next, server] = ["next", "server"].map((name) =>
     JSON.parse(execFileSync("tar", ["-xzOf", `holdfast-${name}-${version}.tgz`, "package/package.json"], { cwd, encoding: "utf8" })),
   );
-  const range = isPublished ? `^${version}` : "*";
-  const siblings = { "@holdfast/node": range, "@holdfast/react": range };
+  const siblings = { "@holdfast/node": isPublished ? version : "*", "@holdfast/react": isPublished ? `^${version}` : "*" };
   if (isPublished) {
     expect([next.dependencies, server.optionalDependencies]).toEqual([siblings, { "@holdfast/server-linux-x64": version }]);
   } else {

@@ -1,5 +1,5 @@
 import { Holdfast, HoldfastError, UnavailableError } from "@holdfast/node";
-import { Application } from "@holdfast/node/adapter";
+import { Application } from "@holdfast/node/internal";
 import { HoldfastStore } from "@holdfast/node/express-session";
 import { createHoldfast } from "@holdfast/node/routes";
 import { getEventListeners } from "node:events";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { later } from "../src/log-index.js";
-import { subjectOf, Written } from "../src/written.js";
+import { subjectOf, Written } from "../src/transport/written.js";
 
 const at = (index: number, cluster = "a"): string => `${cluster.repeat(16)}.${index}`;
 

@@ -1,5 +1,5 @@
 // The last step: ends the session, and sends the browser to the provider's logout.
-import { failure } from "@holdfast/node/adapter";
+import { failure } from "@holdfast/node/internal";
 import { cookies } from "next/headers.js";
 import type { Handler } from "../handlers.js";
 import type { NextSessions } from "../holdfast.js";

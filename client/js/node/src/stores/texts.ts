@@ -3,7 +3,7 @@ import { HoldfastError } from "../errors.js";
 import { Holdfast, serviceKeyOf, warnWith } from "../holdfast.js";
 import type { Client, StoreItems, StoreReading, StoreTouching, ValuePage } from "../items.js";
 import type { Item, Items, SetOptions, Value } from "../surface.js";
-import type { Request } from "../transport.js";
+import type { Request } from "../transport/request.js";
 import type { StoreOptions } from "./options.js";
 import { Seal, utf8 } from "./seal.js";
 

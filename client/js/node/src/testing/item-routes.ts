@@ -1,6 +1,7 @@
 import { mostBytes } from "../stores/texts.js";
 import type { Call } from "./call.js";
-import { etag, type KeptItem, type KeptItems } from "./items.js";
+import { etag, type KeptItems } from "./items.js";
+import type { KeptItem } from "./kept-item.js";
 import { invalid, notFound, Refusal } from "./refusal.js";
 import { page, type Reply, type Route } from "./route.js";
 

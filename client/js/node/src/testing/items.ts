@@ -1,16 +1,7 @@
+import type { KeptItem } from "./kept-item.js";
 import type { Links } from "./links.js";
 import type { Log } from "./log.js";
 import { invalid, versionConflict } from "./refusal.js";
-import type { Kept } from "./sessions.js";
-
-export interface KeptItem {
-  value: Uint8Array;
-  type: string;
-  owner: string | null;
-  version: number;
-  ends: number;
-  session?: Kept | undefined;
-}
 
 /** The preconditions of a write: the headers If-Match and If-None-Match. */
 export interface Condition {

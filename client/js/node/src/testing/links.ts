@@ -1,5 +1,5 @@
 import type { Call } from "./call.js";
-import type { KeptItem, KeptItems } from "./items.js";
+import type { ItemStore, KeptItem } from "./kept-item.js";
 import { notFound, versionConflict } from "./refusal.js";
 import type { Kept, Sessions } from "./sessions.js";
 
@@ -19,7 +19,7 @@ export class Links {
   }
 
   /** Stores an item, and keeps, moves, ends, or creates its session. Also reports whether the put has continued `session`. */
-  put(call: Call, items: KeptItems, name: string, content: Omit<KeptItem, "version" | "ends">, ttl: number): [KeptItem, boolean] {
+  put(call: Call, items: ItemStore, name: string, content: Omit<KeptItem, "version" | "ends">, ttl: number): [KeptItem, boolean] {
     const login = new URLSearchParams(call.header("holdfast-login") ?? "");
     const [user, replaces, id] = [login.get("user"), login.get("replaces"), login.get("session")];
     const store = name.split("/")[0]!;

@@ -1,6 +1,6 @@
 import { importJWK, type CryptoKey, type JWK } from "jose";
 import type { HoldfastOptions } from "../options.js";
-import { Transport } from "../transport.js";
+import { Transport } from "../transport/transport.js";
 
 /** Milliseconds after which the keys are read again. */
 const cacheTime = 5 * 60_000;

@@ -2,9 +2,9 @@ import { later } from "../log-index.js";
 import type { Context } from "../options.js";
 import { Recent } from "../recent.js";
 import { tokenSession } from "../session.js";
-import type { Transport } from "../transport.js";
+import type { Transport } from "../transport/transport.js";
 import type { ShortToken, ShortTokenRequest } from "../types.js";
-import { sessionId } from "../written.js";
+import { sessionId } from "../transport/written.js";
 import { Renewal } from "./renewal.js";
 
 /** Short tokens for calls to another service. */

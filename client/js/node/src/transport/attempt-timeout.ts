@@ -1,4 +1,4 @@
-import { UnavailableError } from "./errors.js";
+import { UnavailableError } from "../errors.js";
 
 /** If the caller aborts a call after this many milliseconds without a response, the node counts as failed. */
 const slowTime = 1000;

@@ -1,4 +1,4 @@
-import { later } from "./log-index.js";
+import { later } from "../log-index.js";
 
 /** The maximum number of sessions and items whose log index is stored. */
 const remembered = 1000;

@@ -1,5 +1,5 @@
-import { HoldfastError } from "./errors.js";
-import { pastedAddresses } from "./pasted.js";
+import { HoldfastError } from "../errors.js";
+import { pastedAddresses } from "../pasted.js";
 
 const defaultAddress = "http://127.0.0.1:8080";
 

@@ -1,9 +1,9 @@
 import { Answer } from "./answer.js";
 import type { Patience } from "./attempt-timeout.js";
-import { afterThisTurn, isWorkers } from "./builtins.js";
-import type { UnavailableError } from "./errors.js";
+import { afterThisTurn, isWorkers } from "../builtins.js";
+import type { UnavailableError } from "../errors.js";
 import type { Kind } from "./nodes.js";
-import type { Request } from "./transport.js";
+import type { Request } from "./request.js";
 
 /** Makes one attempt on one node. */
 type Attempt = (node: string, request: Request, patience: Patience) => Promise<Answer | UnavailableError>;

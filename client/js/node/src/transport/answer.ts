@@ -1,4 +1,4 @@
-import { HoldfastError, SessionInvalidError, UnavailableError, VersionConflictError } from "./errors.js";
+import { HoldfastError, SessionInvalidError, UnavailableError, VersionConflictError } from "../errors.js";
 
 const decoder = new TextDecoder();
 const noBytes = new ArrayBuffer(0);

@@ -1,23 +1,13 @@
 import { Answer } from "./answer.js";
 import { Batches, canShareRequests } from "./batches.js";
-import { HoldfastError, UnavailableError } from "./errors.js";
+import { HoldfastError, UnavailableError } from "../errors.js";
 import { type Kind, Nodes, parseAddresses } from "./nodes.js";
-import type { Exchange, HoldfastOptions } from "./options.js";
+import type { Exchange, HoldfastOptions } from "../options.js";
 import { AttemptTimeout, type Patience, pause } from "./attempt-timeout.js";
-import { pastedKey } from "./pasted.js";
-import { Wait, Warnings } from "./warnings.js";
+import { pastedKey } from "../pasted.js";
+import { Wait, Warnings } from "../warnings.js";
+import type { Request } from "./request.js";
 import { Written } from "./written.js";
-
-/** One request. It may be sent several times, to different nodes. */
-export interface Request {
-  method: "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
-  path: string;
-  headers: Record<string, string>;
-  body?: string | Uint8Array | undefined;
-  signal?: AbortSignal | undefined;
-  /** Marks a put that logs a user out, as Passport's does. It looks like any other save, but must not wait behind them. */
-  isLogout?: boolean | undefined;
-}
 
 /** The longest pause between attempts, in milliseconds. */
 const longestPause = 1000;

@@ -1,0 +1,13 @@
+/** What @holdfast/next shares with ./routes. Any release may change it, so that package requires the exact version. */
+export { failure } from "./adapter/answers.js";
+export { Application } from "./adapter/application.js";
+export type { Browser, CookieAttributes, Cookies } from "./adapter/browser.js";
+export { changeable, keepPrivate } from "./adapter/caches.js";
+export type { ConfiguredAttributes, CookieOptions } from "./adapter/cookie.js";
+export { checked, isFresh, missingLogin, recent, refusal, type Requirements, type StepUp } from "./adapter/requirements.js";
+export { sessionHandlers, type BrowserHandler, type SessionHandlers } from "./adapter/handlers.js";
+export type { WebOptions } from "./adapter/options.js";
+export { HeaderCookies } from "./routes/cookies.js";
+export { reply } from "./routes/middleware.js";
+export { allRoutes } from "./routes/all-routes.js";
+export { browsersOf, type BrowserOf } from "./routes/browsers.js";
