@@ -187,7 +187,6 @@ paths:
         - {$ref: "#/components/parameters/Authority"}
         - {$ref: "#/components/parameters/ClientIP"}
         - {$ref: "#/components/parameters/ClientUserAgent"}
-        - {$ref: "#/components/parameters/Prefer"}
       requestBody:
         content:
           application/json:
@@ -509,7 +508,6 @@ paths:
         - {$ref: "#/components/parameters/Authority"}
         - {$ref: "#/components/parameters/ClientIP"}
         - {$ref: "#/components/parameters/ClientUserAgent"}
-        - {$ref: "#/components/parameters/Prefer"}
       requestBody:
         required: true
         content:
@@ -3454,7 +3452,6 @@ components:
     IdempotencyKey: {name: Idempotency-Key, in: header, description: "A random value that makes the write safe to retry.", schema: {type: string, minLength: 1, maxLength: 255}}
     HoldfastSession: {name: Holdfast-Session, in: header, description: "With a service key, or with a login JWT on a step-up: the token of the session that the request acts for.", schema: {type: string}}
     Authority: {name: Holdfast-Authority, in: header, description: "`session`: write only the fields of `data` that the session's user may write, although the request has a service key. A write of `data` with this header and without `Holdfast-Session` gets 400.", schema: {type: string, const: session}}
-    Prefer: {name: Prefer, in: header, description: "`handling=lenient`: below feature level 6, create the session without `writable_keys` instead of responding with 503 `upgrade_pending`. The session in the response shows whether it has the list.", schema: {type: string}}
     ClientIP: {name: Holdfast-Client-IP, in: header, description: "With a service key: the user's IP address. Without it the session's address does not change.", schema: {type: string}}
     ClientUserAgent: {name: Holdfast-Client-User-Agent, in: header, description: "With a service key: the user's user agent.", schema: {type: string}}
     Consistency: {name: Holdfast-Consistency, in: header, description: "`strong` includes all acknowledged writes, at the cost of a round trip to the leader.", schema: {type: string, enum: [local, strong]}}
