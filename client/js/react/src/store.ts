@@ -59,7 +59,7 @@ export class Store {
   #strong = false;
   #failures = 0;
 
-  readonly actions: Actions = {
+  readonly actions: Omit<Actions, "updateSession"> = {
     update: (patch?: Patch, { ifMatch }: { ifMatch?: number | undefined } = {}): Promise<any> =>
       patch ? this.#ask("PATCH", "", ifMatch ? { "If-Match": `"${ifMatch}"` } : {}, patch) : this.load(true),
 
