@@ -137,7 +137,7 @@ func (c config) play(ctx context.Context, this plan, w *world.World, to *history
 		defer receiver.Close()
 	}
 	var ways []traffic.Way
-	if this.rows[0].Binary() != world.Release && !this.isPair() { // the previous release may promise visitors less
+	if !this.isPair() {
 		libraries := w.Libraries()
 		if c.short && this.rows[0].Degree == 0 {
 			libraries = libraries[:1] // that run leaves no CPU time for the others on a busy machine
@@ -154,9 +154,7 @@ func (c config) play(ctx context.Context, this plan, w *world.World, to *history
 	for _, way := range ways {
 		running.Go(func() { clients.Visit(using, way, visitors/len(ways), touchInterval) })
 	}
-	if w.HasNewestFeatures() {
-		running.Go(func() { w.ReplaceKeys(using) })
-	}
+	running.Go(func() { w.ReplaceKeys(using) })
 	var followers sync.WaitGroup
 	defer followers.Wait()
 	following, unfollow := context.WithCancel(ctx)

@@ -20,10 +20,6 @@ import (
 // forwardAuthArgs turn forward authentication on for sessions that a backend creates.
 var forwardAuthArgs = []string{"--auth-apps", "wiki=https://wiki.example.com", "--trusted-proxies", "127.0.0.1," + clientAddr}
 
-// HasNewestFeatures reports whether no node runs the previous release. Only then does the test use forward authentication and
-// revoke-all, and create and revoke API keys.
-func (w *World) HasNewestFeatures() bool { return w.cfg.Start != Release }
-
 // newCheck returns the request with which a proxy checks a visitor's cookie.
 func (d *Transport) newCheck(ctx context.Context, node int, r *traffic.Request) (*http.Request, error) {
 	request, err := http.NewRequestWithContext(ctx, "GET", "http://"+d.addrs[node]+"/auth/check?app=wiki", nil)

@@ -25,7 +25,7 @@ import (
 // It never repeats a write.
 type Transport struct {
 	service  string // the API key for requests that do not use a session token
-	operator string // an operator's API key; empty unless World.HasNewestFeatures
+	operator string // an operator's API key
 	addrs    []string
 	clients  []*http.Transport // by node
 	password string            // of the Redis port
@@ -51,9 +51,6 @@ func (d *Transport) Nodes() int { return len(d.addrs) }
 
 // Do implements traffic.Transport.
 func (d *Transport) Do(ctx context.Context, node int, r traffic.Request) (a traffic.Response) {
-	if d.operator == "" {
-		r.Tenant, r.Proxied = false, false
-	}
 	defer d.countFeature(&r, &a)
 	if r.Redis {
 		return d.doValue(ctx, node, &r)
@@ -156,7 +153,7 @@ func (d *Transport) newRequest(ctx context.Context, node int, r *traffic.Request
 		method, path, authorization = "GET", item, service
 	case history.Delete:
 		method, path, authorization = "DELETE", item, service
-		if linked(r) && d.operator != "" {
+		if linked(r) {
 			method, path, body = "POST", "/api/sessions/invalidate-all/", fmt.Sprintf(`{"user_id":%q}`, r.Item)
 		}
 	case history.Increment:

@@ -93,20 +93,16 @@ func Open(ctx context.Context, cfg Config, to *history.Recorder) (*World, error)
 		return nil, errors.Join(err, w.Close())
 	}
 	nodes := harness.ClusterConfig{Bin: cfg.Bin, Dir: cfg.Dir, Size: cfg.Size, Args: cfg.Args, Sites: sites}
-	nodes.Env = []string{"HOLDFAST_WRITABLE_KEYS=n"} // older releases would reject the flag
+	nodes.Env = []string{"HOLDFAST_WRITABLE_KEYS=n"}
 	nodes.RedisNamespace = redisNamespace
-	if w.HasNewestFeatures() {
-		nodes.Args = slices.Concat(nodes.Args, forwardAuthArgs)
-	}
+	nodes.Args = slices.Concat(nodes.Args, forwardAuthArgs)
 	cluster, err := harness.StartCluster(ctx, &w.children, nodes)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("start %d nodes: %w", cfg.Size, err), w.Close())
 	}
 	w.Cluster = cluster
 	w.Transport = newTransport(w.Service, w.Addrs())
-	if w.HasNewestFeatures() {
-		w.Transport.operator = w.Operator
-	}
+	w.Transport.operator = w.Operator
 	w.Transport.useRedis(w.Redis, w.RedisAddrs())
 	watching, stop := context.WithCancel(context.WithoutCancel(ctx))
 	w.stop = stop
