@@ -12,7 +12,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfastdb/holdfast/fsm/format"
 	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/session"
@@ -55,7 +54,7 @@ func congest(t *testing.T, m *Member) (wait func()) {
 
 func TestAdmission_LimitsWaitingBytes(t *testing.T) {
 	InBubble(t, 1, func(t *testing.T, l *Log) {
-		m := l.RaisedTo(format.KnownLevel).Members[0]
+		m := l.Members[0]
 		defer congest(t, m)()
 		var rejected atomic.Int64
 		var saves sync.WaitGroup
@@ -99,7 +98,7 @@ func TestAdmission_TimesOutAllButDeletes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			InBubble(t, 1, func(t *testing.T, l *Log) {
-				m := l.RaisedTo(format.KnownLevel).Members[0]
+				m := l.Members[0]
 				must.Do(t, change(session.SetValue)(t.Context(), m))
 				defer congest(t, m)()
 				began := time.Now()
@@ -138,7 +137,7 @@ func TestAdmission_TouchWeighsAsMuchAsALargeItem(t *testing.T) {
 		for size, want := range map[int]int64{30_000: 100, 500_000: 4} {
 			t.Run(fmt.Sprint(name, "/", size), func(t *testing.T) {
 				InBubble(t, 1, func(t *testing.T, l *Log) {
-					m := l.RaisedTo(format.KnownLevel).Members[0]
+					m := l.Members[0]
 					touch := store(t, m, size)
 					m.ReopenOn(heldLog{m, func() { time.Sleep(3 * time.Second) }})
 					var admitted atomic.Int64
@@ -161,7 +160,7 @@ func TestAdmission_TouchWeighsAsMuchAsALargeItem(t *testing.T) {
 
 func TestAdmission_ExpiryThatDeletesNeverWaits(t *testing.T) {
 	InBubble(t, 1, func(t *testing.T, l *Log) {
-		m := l.RaisedTo(format.KnownLevel).Members[0]
+		m := l.Members[0]
 		expire := touches["Redis value"](t, m, 500_000)
 		defer congest(t, m)()
 		must.Do(t, expire(0))
@@ -189,7 +188,7 @@ func TestAdmission_SaveThatLogsOut(t *testing.T) {
 			t.Run(name+"/"+string(session.CodeOf(trouble)), func(t *testing.T) {
 				var low atomic.Bool
 				InBubble(t, 2, func(t *testing.T, l *Log) {
-					m := l.RaisedTo(format.KnownLevel).Members[1]
+					m := l.Members[1]
 					if trouble == session.ErrOverloaded {
 						defer congest(t, m)()
 					}

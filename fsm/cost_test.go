@@ -39,7 +39,7 @@ func BenchmarkCost(b *testing.B) {
 	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
-				life := &costedLife{Member: NewLog(b, 1).RaisedTo(format.KnownLevel).Members[0], b: b}
+				life := &costedLife{Member: NewLog(b, 1).Members[0], b: b}
 				for _, step := range steps {
 					if got := life.measure(step.take); got != step.want {
 						b.Errorf("%s costs %+v, want %+v", step.name, got, step.want)

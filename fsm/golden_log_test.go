@@ -263,7 +263,7 @@ func burstOfLogins(round byte, tenant string) (commands [][]byte) {
 
 func TestLimit_BurstOfLoginsSparesAnotherApp(t *testing.T) {
 	for level, want := range map[uint16]uint64{format.LevelRetention: 425, format.LevelVisitors: 440} {
-		l := NewLog(t, 1).RaisedTo(level)
+		l := NewLog(t, 1, AtLevel(level))
 		for round := range byte(10) {
 			l.Entry(burstOfLogins(round, "")...)
 		}

@@ -33,7 +33,7 @@ func TestGrace_PausesDuringOutages(t *testing.T) {
 		"below level 8":  {format.LevelRetention, 0, []time.Duration{35 * s}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := NewLog(t, 2).RaisedTo(c.level)
+			l := NewLog(t, 2, AtLevel(c.level))
 			m := l.Members[1]
 			old := m.Login("ada", "").Token
 			l.Advance(time.Minute)
@@ -78,7 +78,7 @@ func TestGrace_OutageYieldsNoStepUpToken(t *testing.T) {
 
 func TestGrace_QuietClusterIsNoOutage(t *testing.T) {
 	InBubble(t, 1, func(t *testing.T, l *Log) {
-		m := l.RaisedTo(format.LevelVisitors).Members[0]
+		m := l.Members[0]
 		old := m.Login("ada", "").Token
 		Pass(time.Minute)
 		must.Get(m.Refresh(t.Context(), keyedRotation(old, 1)))(t)
@@ -91,7 +91,7 @@ func TestGrace_QuietClusterIsNoOutage(t *testing.T) {
 
 func TestGrace_PausesWithoutAnElection(t *testing.T) {
 	for level, survives := range map[uint16]bool{format.LevelVisitors: false, format.LevelOutages: true} {
-		l := NewLog(t, 2).RaisedTo(level)
+		l := NewLog(t, 2, AtLevel(level))
 		m := l.Members[1]
 		old := m.Login("ada", "").Token
 		l.Advance(time.Minute)
@@ -108,7 +108,7 @@ func TestGrace_HealthyClusterDetectsTheft(t *testing.T) {
 	for _, later := range []time.Duration{session.RotationGrace, 33 * time.Second, 4 * time.Minute} {
 		for _, phase := range []time.Duration{0, 400 * time.Millisecond, 600 * time.Millisecond} { // of the rotation, between two ticks
 			InBubble(t, 1, func(t *testing.T, l *Log) {
-				m := l.RaisedTo(format.LevelOutages).Members[0]
+				m := l.Members[0]
 				old := m.Login("ada", "").Token
 				Pass(time.Minute + phase)
 				next := *must.Get(m.Refresh(t.Context(), keyedRotation(old, 1)))(t).Token
@@ -151,7 +151,7 @@ func TestStall_UsedUpTokenRevokesNothing(t *testing.T) {
 // reports session.ErrSessionInvalid as a success, so there must be no gap between the two.
 func TestRevoke_EndsSessionAtEndOfGracePeriod(t *testing.T) {
 	for _, left := range []time.Duration{10 * time.Millisecond, 2 * time.Millisecond, 0} {
-		l := NewLog(t, 2).RaisedTo(format.KnownLevel)
+		l := NewLog(t, 2)
 		m := l.Members[1]
 		old := m.Login("ada", "").Token
 		l.Advance(time.Minute)

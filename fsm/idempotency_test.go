@@ -111,17 +111,29 @@ func TestCreate_RetryWorksForOneMinute(t *testing.T) {
 					}
 					return
 				}
-				if again.Token.ID != first.Token.ID || again.Token.Secret == first.Token.Secret {
-					t.Errorf("first %v, again %v: want the same session and another secret", first.Token, again.Token)
+				if again.Token != first.Token {
+					t.Errorf("first %v, again %v: want the same token", first.Token, again.Token)
 				}
 				m.MustLive(again.Token)
-				m.MustDead(first.Token) // its secret was replaced, but the session is still live
-				third := m.Created(create)
-				m.MustDead(again.Token)
-				m.MustLive(third.Token)
 			})
 		})
 	}
+}
+
+// newMemberThatReplacesSecrets writes logins as below format.LevelRetention: without a sealed secret for retries.
+func newMemberThatReplacesSecrets(t *testing.T) *Member {
+	return NewMember(t, AtLevel(format.LevelAccess), func(c *Config) { c.SealKeys = func() [][]byte { return nil } })
+}
+
+func TestCreate_RetryInOldLogReplacesSecret(t *testing.T) {
+	m := newMemberThatReplacesSecrets(t)
+	create := session.Create{Actor: Service(), UserID: "alice", Idempotency: Idem(1, 1)}
+	first, again := m.Created(create).Token, m.Created(create).Token
+	if again.ID != first.ID || again.Secret == first.Secret {
+		t.Errorf("first %v, again %v: want the same session and another secret", first, again)
+	}
+	m.MustDead(first) // its secret was replaced, but the session is still live
+	m.MustLive(again)
 }
 
 func TestCreate_RetryCannotBypassRevokeUser(t *testing.T) {
@@ -156,7 +168,7 @@ func TestIdempotency_InvalidTokenGetsNoSession(t *testing.T) {
 	})
 	t.Run("whose secret is wrong by now", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
-			m := NewMember(t)
+			m := newMemberThatReplacesSecrets(t)
 			create := session.Create{Actor: Service(), UserID: "alice", Data: Canonical(`{"secret":1}`), Idempotency: Idem(1, 1)}
 			wrong := m.Created(create).Token
 			patch := session.Patch{Actor: Holder(wrong), Label: &label, Idempotency: Idem(2, 1)}
@@ -182,6 +194,7 @@ func TestIdempotency_KeysAreBounded(t *testing.T) {
 		l.Advance(time.Second)
 		refresh(key)
 	}
+	l.Advance(time.Minute) // younger keys are never dropped
 	n := len(m.AllEvents())
 	must.Get(m.Sweep(t.Context()))(t)
 	refresh(4)

@@ -80,9 +80,6 @@ func lived(t *testing.T, script string, configure func(*Config)) string {
 	synctest.Test(t, func(t *testing.T) { // in fake time, because some commands wait until the use of sessions is recorded
 		l := life{t: t, log: OpenLog(t, dir, 2, configure), names: map[string]session.Token{}, ctx: t.Context()}
 		defer l.log.Close()
-		if strings.Contains(script, "# The cluster is at feature level 3.") {
-			l.log.RaisedTo(format.LevelDeferred)
-		}
 		for paragraph := range strings.SplitSeq(strings.TrimSpace(script), "\n\n") {
 			now.WriteString(l.paragraph(paragraph) + "\n\n")
 		}
@@ -332,7 +329,7 @@ func (l *life) look(verb string) (string, error) {
 		s, err := l.member.Stats(l.ctx, session.Consistency{})
 		return fmt.Sprintf("sessions: %d of %d users; %d created, %d revoked, %d expired", s.Sessions, s.Users, s.Created, s.Revoked, s.Expired), err
 	case "wait":
-		l.log.Advance(l.duration(l.arg(0)))
+		l.log.AdvanceHealthy(l.duration(l.arg(0)))
 	case "lag":
 		l.log.Members[1].Behind = l.arg(0) == "on"
 	default:

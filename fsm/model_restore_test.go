@@ -76,7 +76,7 @@ func TestModel_RestoreMatches(t *testing.T) {
 	checkTrials(t, func(t *rapid.T, dir string) {
 		r := &trial{
 			model: newModel(),
-			log:   OpenLog(t, dir, 2).Operated(),
+			log:   OpenLog(t, dir, 2),
 		}
 		defer r.log.Close()
 		var k *kept

@@ -6,7 +6,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/holdfastdb/holdfast/fsm/format"
 	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -98,14 +97,8 @@ func (r *trial) endOrphans(t *rapid.T) {
 
 func (r *trial) stepUpActions() map[string]func(*rapid.T) {
 	ctx := context.Background()
-	known := func(t *rapid.T) {
-		if level, _ := r.log.Members[0].Machine.Level(); level < format.LevelDeferred {
-			t.Skip("the cluster does not know this command")
-		}
-	}
 	return map[string]func(*rapid.T){
 		"step up": func(t *rapid.T) {
-			known(t)
 			token := r.token(t)
 			rejection := r.stepUp(token)
 			ask := session.StepUp{Actor: BackendOf(token), Token: token}
@@ -121,7 +114,6 @@ func (r *trial) stepUpActions() map[string]func(*rapid.T) {
 			r.sessions[*done.Token].auth++
 		},
 		"impersonate": func(t *rapid.T) {
-			known(t)
 			token, user := r.token(t), r.user(t)
 			rejection := r.impersonate(token, user)
 			made, err := r.any(t).Impersonate(ctx, session.Impersonate{Actor: BackendOf(token), UserID: user, Data: []byte(`{"n":0}`), Reason: "ticket"})

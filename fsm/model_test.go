@@ -349,11 +349,7 @@ func TestModel_SessionsMatchThroughCrashes(t *testing.T) {
 		defer r.log.Close()
 		// The budget is how many sessions one entry may rewrite. If it is small, most
 		// changes of all sessions of a user take several entries.
-		if budget := rapid.SampledFrom([]int{-1, 0, 1, 3}).Draw(t, "budget"); budget < 0 {
-			r.log.Operated()
-		} else {
-			r.log.Deferring(uint64(budget))
-		}
+		r.log.Deferring(rapid.SampledFrom([]uint64{DirectSessions, 0, 1, 3}).Draw(t, "budget"))
 		t.Repeat(r.actions())
 	})
 }

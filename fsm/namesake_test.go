@@ -18,7 +18,7 @@ type twoPeople struct {
 }
 
 func newTwoPeople(t *testing.T, level uint16) twoPeople {
-	m := NewLog(t, 1).RaisedTo(level).Members[0]
+	m := NewLog(t, 1, AtLevel(level)).Members[0]
 	return twoPeople{
 		Member: m, own: m.CreateIn("", "1"), branch: m.CreateIn("branch", "1"), shop: m.LoginsIn("shop", 1)[0],
 		jwt: session.Actor{Login: &session.Login{UserID: "1", IssuedAt: m.Log.Clock().Add(-time.Second)}},

@@ -67,11 +67,10 @@ func TestSessionLimit_ExpiredSessionsOfATenantDoNotCount(t *testing.T) {
 }
 
 func TestSessionLimit_SparesConfinedSessionsFromLevel6(t *testing.T) {
-	l := NewLog(t, 1, func(c *Config) { c.Policy.MaxPerUser = 2 })
+	l := NewLog(t, 1, func(c *Config) { c.Policy.MaxPerUser = 2 }, AtLevel(format.LevelAccess))
 	m := l.Members[0]
-	l.RaisedTo(format.LevelAccess)
 	globex, acme := m.LoginsIn("globex", 2), m.LoginsIn("acme", 2)
-	l.Deferring(0)
+	l.RaisedTo(format.KnownLevel).Deferring(0)
 	plain := m.LoginsIn("", 3)
 	m.MustDead(plain[0])
 	m.MustLiveAll(globex, acme, plain[1:])

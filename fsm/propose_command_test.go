@@ -100,7 +100,7 @@ func TestMachine_PanicsOnUnreadableCommand(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := NewMember(t)
-			mustPanic(t, c.says, func() { m.Machine.Apply(2, 1, int64(Midnight), [][]byte{c.command}, true) })
+			mustPanic(t, c.says, func() { m.Machine.Apply(3, 1, int64(Midnight), [][]byte{c.command}, true) })
 		})
 	}
 }
@@ -150,7 +150,7 @@ func TestPropose_RejectsUndecodableCommand(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, err := send(NewLog(t, 1).RaisedTo(format.KnownLevel).Members[0])
+			_, err := send(NewLog(t, 1).Members[0])
 			WantCode(t, err, session.CodeInvalidRequest)
 		})
 	}

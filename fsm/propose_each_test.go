@@ -37,7 +37,7 @@ var acmeLogout = session.RevokeUser{Actor: session.Actor{Service: true, TenantID
 
 // Both sessions look expired to the follower, but one is still live.
 func TestRevokeUser_TenantKeyEndsSessionAboutToExpire(t *testing.T) {
-	l := NewLog(t, 2).RaisedTo(format.KnownLevel)
+	l := NewLog(t, 2)
 	leader, follower := l.Members[0], l.Members[1]
 	login := session.Create{Actor: Service(), UserID: "ada", TenantID: "acme", IdleTimeout: 5 * time.Minute}
 	leader.Created(login)
@@ -55,7 +55,7 @@ func TestRevokeUser_TenantKeyEndsSessionAboutToExpire(t *testing.T) {
 // A logout with one command per session must fit into the request's time, even if the nodes are far apart.
 func TestRevokeUser_EndsManySessionsPerRoundTrip(t *testing.T) {
 	InBubble(t, 1, func(t *testing.T, l *Log) {
-		m := l.RaisedTo(format.KnownLevel).Members[0]
+		m := l.Members[0]
 		m.LoginsIn("shop", 600)
 		const trip = 50 * time.Millisecond
 		m.ReopenOn(delayedLog{m, func() { time.Sleep(trip) }})
@@ -91,7 +91,7 @@ func TestRevokeUser_TenantKeyWaitsForConcurrentLogout(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := NewLog(t, 3).RaisedTo(format.KnownLevel)
+			l := NewLog(t, 3)
 			leader, m, lagging := l.Members[0], l.Members[1], l.Members[2]
 			token := leader.CreateIn("acme", "ada")
 			l.Set(func() { lagging.Behind = true })

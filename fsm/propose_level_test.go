@@ -11,25 +11,35 @@ import (
 	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/snapshot"
 	"github.com/holdfastdb/holdfast/storage"
 )
 
+// asNewCluster gives the members of a log the real base level, and returns the leader.
+func asNewCluster(l *Log) *Member {
+	for _, m := range l.Members {
+		m.Config.BaseLevel = 0
+		m.Reopen()
+	}
+	return l.Members[0]
+}
+
 func TestLevel_RisesWhenAllMembersAnnounce(t *testing.T) {
-	l := NewLog(t, 2)
-	m := l.Members[0]
+	l := NewLog(t, 2, AtLevel(format.LevelFirst))
+	m := asNewCluster(l)
 	for _, c := range []struct {
 		name      string
 		announced uint16
 		want      uint16
 		proposes  int
 	}{
-		{"a silent member", 0, format.LevelFirst, 0},
-		{"an old member", format.LevelFirst, format.LevelFirst, 0},
-		{"all know the next one", format.LevelItems, format.LevelItems, 1},
-		{"once is enough", format.LevelItems, format.LevelItems, 0},
+		{"the base level waits for nobody", 0, format.BaseLevel, 1},
+		{"a silent member", 0, format.BaseLevel, 0},
+		{"a member of 0.19.0", 9, 9, 0},
 		{"more than this release knows", format.KnownLevel + 5, format.KnownLevel, 1},
-		{"an old member again", format.LevelFirst, format.KnownLevel, 0},
+		{"once is enough", format.KnownLevel, format.KnownLevel, 0},
+		{"an old member again", 9, format.KnownLevel, 0},
 	} {
 		l.MemberLevel = c.announced
 		before := l.Proposals
@@ -41,7 +51,7 @@ func TestLevel_RisesWhenAllMembersAnnounce(t *testing.T) {
 			t.Errorf("%s: %d proposals, want %d", c.name, got, c.proposes)
 		}
 	}
-	named, raised := m.Machine.EventsNamedAfter(), m.Index().Index
+	named, raised := m.Machine.EventsNamedAfter(), uint64(2) // the first raise
 	m.Crash()
 	if reached, known := m.Machine.Level(); reached != format.KnownLevel || known != format.KnownLevel {
 		t.Errorf("after a restart the level is %d of %d", reached, known)
@@ -88,22 +98,41 @@ func TestLevel_RaiseToUnknownPanics(t *testing.T) {
 }
 
 func TestLevel_LaggingNodeCatchesUpFirst(t *testing.T) {
-	l := NewLog(t, 2)
+	l := NewLog(t, 2, AtLevel(format.BaseLevel))
 	leader, behind := l.Members[0], l.Members[1]
 	behind.Behind = true
-	l.MemberLevel = format.LevelItems
+	l.MemberLevel = format.KnownLevel
 	must.Do(t, leader.RaiseLevel(t.Context()))
-	if reached, _ := behind.Machine.Level(); reached != format.LevelFirst {
+	if reached, _ := behind.Machine.Level(); reached != format.BaseLevel {
 		t.Fatalf("it is at level %d already", reached)
 	}
-	if reached, err := behind.ReachedLevel(t.Context(), format.LevelItems); err != nil || reached != format.LevelItems {
+	if reached, err := behind.ReachedLevel(t.Context(), format.KnownLevel); err != nil || reached != format.KnownLevel {
 		t.Errorf("level %d, %v", reached, err)
 	}
 }
 
-func TestLevel_RisesDespiteLongSweepInterval(t *testing.T) {
-	InBubble(t, 1, func(_ *testing.T, l *Log) {
-		l.Set(func() { l.MemberLevel = format.KnownLevel })
-		l.Members[0].Put("cart", "book")
-	}, func(c *Config) { c.SweepInterval = time.Hour })
+func TestLevel_FirstLoginWaitsBrieflyForBaseLevel(t *testing.T) {
+	InBubble(t, 2, func(t *testing.T, l *Log) {
+		l.Set(func() { l.MemberLevel = 0 })
+		asNewCluster(l)
+		began := time.Now()
+		created := l.Members[1].Created(session.Create{Actor: Service(), UserID: "ada", Writable: []string{}})
+		if waited := time.Since(began); waited > 100*time.Millisecond || created.Session.Writable == nil {
+			t.Errorf("after %v: %+v", waited, created.Session)
+		}
+	}, AtLevel(format.LevelFirst), func(c *Config) { c.SweepInterval = time.Hour })
+}
+
+func TestLevel_FollowerWritesNothingBelowBaseLevel(t *testing.T) {
+	InBubble(t, 2, func(t *testing.T, l *Log) {
+		follower, before := l.Members[1], l.Counted()
+		follower.Config.BaseLevel = 0
+		follower.Reopen()
+		_, err := follower.Create(t.Context(), session.Create{Actor: Service()})
+		WantCode(t, err, session.CodeUpgradePending)
+		_, err = follower.Sweep(t.Context())
+		if WantCode(t, err, session.CodeUpgradePending); l.Counted() != before {
+			t.Error("the old leader got a command that it may not know")
+		}
+	}, AtLevel(format.BaseLevel-1))
 }

@@ -124,7 +124,7 @@ func TestSweep_DoesNotStarveUpkeep(t *testing.T) {
 		if reached, _ := l.Members[0].Machine.Level(); reached != format.KnownLevel {
 			t.Errorf("the feature level is %d", reached)
 		}
-	})
+	}, AtLevel(format.BaseLevel))
 }
 
 func TestSweep_SpareWorkFollowsLatencyAndYieldsToBusyMachine(t *testing.T) {

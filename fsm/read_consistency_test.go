@@ -111,7 +111,7 @@ func TestRead_RequestsClientIndex(t *testing.T) {
 		v := must.Get(follower.Get(t.Context(), token, session.Client{}, false, at))(t)
 		return v
 	}
-	if v := get(session.Consistency{}); string(v.Session.Data) != `{"n":1}` || v.Index.Index != 2 {
+	if v := get(session.Consistency{}); string(v.Session.Data) != `{"n":1}` || v.Index.Index != 3 {
 		t.Errorf("a local read found %s at %v", v.Session.Data, v.Index)
 	}
 	if v := get(session.Consistency{AtLeast: written.Index}); string(v.Session.Data) != `{"n":2}` || v.Index != written.Index {

@@ -24,7 +24,7 @@ func TestExport_ContainsWholeState(t *testing.T) {
 	other := NewTestMachine(t)
 	must.Do(t, other.Import(bytes.NewReader(archive)))
 	index, term, configuration, configurationIndex := other.Durable()
-	if index != 4 || term != 1 || string(configuration) != "who is a member" || configurationIndex != 1 || other.Cluster() != Cluster {
+	if index != 5 || term != 1 || string(configuration) != "who is a member" || configurationIndex != 1 || other.Cluster() != Cluster {
 		t.Errorf("imported %d of term %d, configuration %q of %d, cluster %x", index, term, configuration, configurationIndex, other.Cluster())
 	}
 	if i, h := other.Hash(); func() bool { i1, h1 := m.Machine.Hash(); return i != i1 || h != h1 }() {

@@ -173,7 +173,7 @@ func TestList_SearchStopsAtLimitAndResumes(t *testing.T) {
 }
 
 func TestList_SearchByProfileIsBounded(t *testing.T) {
-	l := NewLog(t, 1).RaisedTo(format.KnownLevel)
+	l := NewLog(t, 1)
 	m := l.Members[0]
 	ada := must.Get(m.Create(t.Context(), session.Create{Actor: Service(), UserID: "u1", Profile: session.Profile{Email: "ada@example.com"}}))(t)
 	l.Advance(time.Second)
@@ -218,7 +218,7 @@ func TestList_PagesThroughExpiredSessions(t *testing.T) {
 }
 
 func TestListItems_PagesThroughExpiredItems(t *testing.T) {
-	l := NewLog(t, 1).RaisedTo(format.KnownLevel)
+	l := NewLog(t, 1)
 	m := l.Members[0]
 	for i := range fsm.ListBatch + 1 {
 		ttl := time.Second

@@ -21,6 +21,7 @@ func TestScrub_DetectsMissingOrExtraPair(t *testing.T) {
 			m := NewMember(t)
 			m.Login("alice", "")
 			m.Flush()
+			account, _, _ := m.Machine.Account("alice")
 			must.Do(t, m.Machine.Scrub(t.Context(), storage.Full))
 			hurt := func(change func(*storage.Batch)) {
 				var b storage.Batch
@@ -35,7 +36,7 @@ func TestScrub_DetectsMissingOrExtraPair(t *testing.T) {
 				t.Errorf("got %v", err)
 			}
 			hurt(func(b *storage.Batch) { // repairs the table, which is checked at the end of the test
-				b.Put(format.AccountKey("alice"), format.EncodeAccount(format.Account{Live: 1}))
+				b.Put(format.AccountKey("alice"), format.EncodeAccount(account))
 				b.Delete(format.AccountKey("bob"))
 			})
 		})

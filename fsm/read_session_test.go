@@ -31,7 +31,7 @@ func TestGet_ReturnsSessionAsCreated(t *testing.T) {
 		if got := fmt.Sprintf("%+v", v.Session); got != fmt.Sprintf("%+v", want) {
 			t.Errorf("%s:\n got %s\nwant %+v", where, got, want)
 		}
-		if v.Now != Midnight || v.Index != (session.Index{Cluster: Cluster, Index: 2}) {
+		if v.Now != Midnight || v.Index != (session.Index{Cluster: Cluster, Index: 3}) {
 			t.Errorf("%s at %d, index %v", where, v.Now, v.Index)
 		}
 	}

@@ -6,14 +6,13 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm"
-	"github.com/holdfastdb/holdfast/fsm/format"
 	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 func TestListUsers_FindsByIDPrefix(t *testing.T) {
-	l := NewLog(t, 1).RaisedTo(format.LevelJournal)
+	l := NewLog(t, 1)
 	m := l.Members[0]
 	for _, one := range []struct{ user, tenant string }{
 		{"anna", "acme"},

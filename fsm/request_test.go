@@ -78,31 +78,31 @@ func TestRequestID_DeduplicatesWithinWindow(t *testing.T) {
 	}
 	for name, steps := range map[string][]step{
 		"a repetition has the first one's outcome": {
-			{0, 1, 1, 0, format.CodeOK, 2}, {0, 2, 1, 0, format.CodeOK, 3}, {0, 1, 1, 0, format.CodeOK, 2}, {time.Minute, 2, 1, time.Minute, format.CodeOK, 3},
+			{0, 1, 1, 0, format.CodeOK, 3}, {0, 2, 1, 0, format.CodeOK, 4}, {0, 1, 1, 0, format.CodeOK, 3}, {time.Minute, 2, 1, time.Minute, format.CodeOK, 4},
 		},
 		"what came out of order is known as well": {
-			{0, 3, 1, 0, format.CodeOK, 2}, {0, 1, 1, 0, format.CodeOK, 3}, {0, 2, 1, 0, format.CodeOK, 4}, {0, 1, 1, 0, format.CodeOK, 3}, {0, 3, 1, 0, format.CodeOK, 2},
+			{0, 3, 1, 0, format.CodeOK, 3}, {0, 1, 1, 0, format.CodeOK, 4}, {0, 2, 1, 0, format.CodeOK, 5}, {0, 1, 1, 0, format.CodeOK, 4}, {0, 3, 1, 0, format.CodeOK, 3},
 		},
 		"below the low-water mark nobody waits": {
-			{0, 1, 1, 0, format.CodeOK, 2},
-			{0, 3, 3, 0, format.CodeOK, 3},
-			{0, 1, 1, 0, format.CodeOutcomeUnknown, 4},
-			{0, 2, 1, 0, format.CodeOutcomeUnknown, 5},
-			{0, 3, 3, 0, format.CodeOK, 3},
+			{0, 1, 1, 0, format.CodeOK, 3},
+			{0, 3, 3, 0, format.CodeOK, 4},
+			{0, 1, 1, 0, format.CodeOutcomeUnknown, 5},
+			{0, 2, 1, 0, format.CodeOutcomeUnknown, 6},
+			{0, 3, 3, 0, format.CodeOK, 4},
 		},
 		"a command that was proposed long ago is refused": {
-			{0, 1, 1, CommandLifetime, format.CodeOK, 2},
-			{0, 2, 1, CommandLifetime + time.Millisecond, format.CodeOutcomeUnknown, 3},
-			{0, 1, 1, CommandLifetime + time.Hour, format.CodeOK, 2},
+			{0, 1, 1, CommandLifetime, format.CodeOK, 3},
+			{0, 2, 1, CommandLifetime + time.Millisecond, format.CodeOutcomeUnknown, 4},
+			{0, 1, 1, CommandLifetime + time.Hour, format.CodeOK, 3},
 		},
 		"an incarnation is forgotten, and what it had proposed is too old by then": {
-			{0, 1, 1, 0, format.CodeOK, 2}, {IncarnationKept + time.Millisecond, 1, 1, IncarnationKept, format.CodeOutcomeUnknown, 5},
+			{0, 1, 1, 0, format.CodeOK, 3}, {IncarnationKept + time.Millisecond, 1, 1, IncarnationKept, format.CodeOutcomeUnknown, 6},
 		},
 		"a window has its width and no more": {
-			{0, 1, 1, 0, format.CodeOK, 2},
-			{0, format.MaxOutstanding, 1, 0, format.CodeOK, 3},
-			{0, format.MaxOutstanding + 1, 1, 0, format.CodeOverloaded, 4},
-			{0, format.MaxOutstanding + 1, 2, 0, format.CodeOK, 5},
+			{0, 1, 1, 0, format.CodeOK, 3},
+			{0, format.MaxOutstanding, 1, 0, format.CodeOK, 4},
+			{0, format.MaxOutstanding + 1, 1, 0, format.CodeOverloaded, 5},
+			{0, format.MaxOutstanding + 1, 2, 0, format.CodeOK, 6},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -144,7 +144,7 @@ func TestRequestID_SequenceBelowLowestPanics(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l := NewLog(t, 1)
 			mustPanic(t, "below its own lowest", func() {
-				l.Members[0].Machine.Apply(2, 1, int64(Midnight), [][]byte{format.EncodeCommand(format.Envelope{Type: format.CmdRefresh, Request: &r}, nil)}, true)
+				l.Members[0].Machine.Apply(3, 1, int64(Midnight), [][]byte{format.EncodeCommand(format.Envelope{Type: format.CmdRefresh, Request: &r}, nil)}, true)
 			})
 		})
 	}

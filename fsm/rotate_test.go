@@ -92,7 +92,7 @@ func TestRotate_RetryReturnsSameToken(t *testing.T) {
 			t.Errorf("%s: %v, %v", name, r.Token, err)
 		}
 	}
-	l.Advance(session.RotationGrace)
+	l.AdvanceHealthy(session.RotationGrace)
 	_, err = m.Refresh(t.Context(), ask)
 	WantCode(t, err, session.CodeSessionInvalid)
 	m.MustDead(*first.Token) // the request above has presented the old token after its grace period, which ends the session

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -42,6 +43,8 @@ type Config struct {
 	// UpkeepInterval is how often chores run, such as raising the feature level. The default is SweepInterval, but at
 	// most a second, because requests wait for the level. Only tests set it.
 	UpkeepInterval time.Duration
+	// BaseLevel is format.BaseLevel by default. Only tests lower it, to check the effect of entries in old logs.
+	BaseLevel uint16
 	// Events and histories are deleted after EventsKept (by default 30 days). Events are deleted earlier if there are
 	// more than MaxEvents (by default 1,000,000).
 	EventsKept time.Duration
@@ -76,6 +79,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.UpkeepInterval == 0 {
 		c.UpkeepInterval = min(c.SweepInterval, time.Second)
+	}
+	if c.BaseLevel == 0 {
+		c.BaseLevel = format.BaseLevel
 	}
 	if c.LogoutKept == 0 {
 		c.LogoutKept = max(session.MaxAbsolute, c.LoginLifetime)
@@ -159,7 +165,7 @@ func Open(cfg Config, log Log, machine *machine.Machine) (*Sessions, error) {
 		stalls: stallWatch{beat: time.Now()}, running: ctx, onLogoutSaved: func(func(session.ID) bool) {},
 	}
 	s.done.Go(func() { s.runSweeper(ctx) })
-	Background{s}.OnUpkeep(s.upkeepLevel)
+	s.done.Go(func() { s.runRaises(ctx) })
 	s.done.Go(func() { s.runTouches(ctx, s.touches.ordinary, nil) })
 	s.done.Go(func() { s.runTouches(ctx, s.touches.urgent, s.touches.wake) })
 	s.done.Go(func() { s.stalls.run(ctx) })

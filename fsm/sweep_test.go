@@ -273,7 +273,7 @@ func TestSweep_BatchesSessionsAndTrimsEvents(t *testing.T) {
 		}
 		must.Get(m.Sweep(t.Context()))(t)
 		left := m.AllEvents()
-		if len(left) != 5 || left[4].ID.Index != 1202 {
+		if len(left) != 6 || left[5].ID.Index != 1203 { // the login stays in its history
 			t.Errorf("%d events are left, up to %s", len(left), left[len(left)-1].ID)
 		}
 	})
@@ -294,10 +294,8 @@ func TestExpiry_RefreshKeepsAbsoluteLimit(t *testing.T) {
 
 func TestSweep_RetentionAppliesToHistoriesFromLevel7(t *testing.T) {
 	for level, want := range map[uint16]int{format.LevelAccess: 1, format.LevelRetention: 0} {
-		l := NewLog(t, 2, func(c *Config) { c.EventsKept = time.Minute })
+		l := NewLog(t, 2, func(c *Config) { c.EventsKept = time.Minute }, AtLevel(level))
 		m := l.Members[0]
-		l.MemberLevel = level
-		must.Do(t, m.RaiseLevel(t.Context()))
 		m.Login("alice", "")
 		l.Advance(time.Minute)
 		must.Get(m.Sweep(t.Context()))(t)

@@ -58,11 +58,8 @@ func TestTouch_StoredNetworksAreBounded(t *testing.T) {
 // A session stores only the beginning of a very long user agent. The same client must not
 // be suspicious because its full user agent differs from the stored part.
 func TestClientChange_IgnoresTruncatedUserAgent(t *testing.T) {
-	for _, level := range []uint16{format.LevelFirst, format.LevelDeferred} {
-		l := NewLog(t, 1, func(c *Config) { c.Policy.ClientChange = session.ClientChangeRevoke })
-		if level > format.LevelFirst {
-			l.RaisedTo(level)
-		}
+	for _, level := range []uint16{format.LevelFirst, format.KnownLevel} {
+		l := NewLog(t, 1, func(c *Config) { c.Policy.ClientChange = session.ClientChangeRevoke }, AtLevel(level))
 		client := session.Client{IP: "192.0.2.1", UserAgent: "Browser " + strings.Repeat("x", session.MaxUserAgentBytes)}
 		actor := Service()
 		actor.Client = client
@@ -78,7 +75,7 @@ func TestClientChange_IgnoresTruncatedUserAgent(t *testing.T) {
 // report a known client as suspicious. The machine checks the client again, and must not
 // end the session.
 func TestClientChange_LaggingNodeSparesKnownClient(t *testing.T) {
-	l := NewLog(t, 2, func(c *Config) { c.Policy.ClientChange = session.ClientChangeRevoke }).RaisedTo(format.LevelDeferred)
+	l := NewLog(t, 2, func(c *Config) { c.Policy.ClientChange = session.ClientChangeRevoke })
 	actor := Service()
 	actor.Client = session.Client{IP: "192.0.2.1", UserAgent: "x"}
 	created := must.Get(l.Members[0].Create(t.Context(), session.Create{Actor: actor, UserID: "alice"}))(t)
@@ -104,7 +101,7 @@ func TestClientChange_RejectsClientIfSessionHasJustEnded(t *testing.T) {
 		"the response was lost": func(l *Log) { l.ResponsesLost = 1 },
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := NewLog(t, 2, func(c *Config) { c.Policy.ClientChange = session.ClientChangeRevoke }).RaisedTo(format.KnownLevel)
+			l := NewLog(t, 2, func(c *Config) { c.Policy.ClientChange = session.ClientChangeRevoke })
 			ada := l.Members[0].Created(session.Create{Actor: From(Service(), "192.0.2.1", "browser"), UserID: "ada"})
 			l.Set(func() { fault(l) })
 			other := session.Client{IP: "198.51.100.1", UserAgent: "curl"}
@@ -119,7 +116,7 @@ func TestClientChange_RejectsClientIfSessionHasJustEnded(t *testing.T) {
 }
 
 func TestClientChange_GuardsAccessToken(t *testing.T) {
-	l := NewLog(t, 1, func(c *Config) { c.Policy.ClientChange = session.ClientChangeRevoke }).RaisedTo(format.KnownLevel)
+	l := NewLog(t, 1, func(c *Config) { c.Policy.ClientChange = session.ClientChangeRevoke })
 	m := l.Members[0]
 	token := m.Created(session.Create{Actor: From(Service(), "192.0.2.1", "browser"), UserID: "ada"}).Token
 	backend := BackendOf(token)

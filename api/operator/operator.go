@@ -89,7 +89,7 @@ type Admin interface {
 	// caller's rights.
 	RevokeAll(ctx context.Context, r session.RevokeAll) (session.RevokedAll, error)
 	EraseUsers(ctx context.Context, requests []session.EraseUser) ([]session.Erased, error)
-	// Audit adds an entry. It returns session.ErrUpgradePending while a member runs a release without the audit trail.
+	// Audit adds an entry. It returns session.ErrUpgradePending while the cluster is below its base feature level.
 	Audit(ctx context.Context, a session.AuditEntry) error
 	// ListAudit returns entries, the oldest first.
 	ListAudit(ctx context.Context, q session.ListAudit) (session.AuditPage, error)

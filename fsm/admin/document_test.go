@@ -14,7 +14,7 @@ import (
 )
 
 func TestPutDocument_ChecksRevision(t *testing.T) {
-	l := NewLog(t, 2).RaisedTo(format.LevelDeferred)
+	l := NewLog(t, 2)
 	n1, n2 := l.Members[0], l.Members[1]
 	first := n1.MustPutDocument("webhooks/1", "a", 0)
 	for _, wrong := range []uint64{0, first - 1, first + 1} {
@@ -40,7 +40,7 @@ func TestPutDocument_ChecksRevision(t *testing.T) {
 }
 
 func TestDocuments_ListsByPrefix(t *testing.T) {
-	m := NewLog(t, 1).RaisedTo(format.LevelDeferred).Members[0]
+	m := NewLog(t, 1).Members[0]
 	for _, name := range []string{"webhooks/2", "tokens/keys", "webhooks/1", "webhooksx"} {
 		m.MustPutDocument(name, name, 0)
 	}
@@ -62,7 +62,7 @@ func TestDocuments_ListsByPrefix(t *testing.T) {
 }
 
 func TestPutDocument_Limits(t *testing.T) {
-	l := NewLog(t, 1).RaisedTo(format.LevelDeferred)
+	l := NewLog(t, 1)
 	m := l.Members[0]
 	put := func(name string, bytes int) error {
 		_, err := m.PutDocument(t.Context(), session.PutDocument{Name: name, Value: make([]byte, bytes)})
@@ -85,7 +85,7 @@ func TestPutDocument_Limits(t *testing.T) {
 }
 
 func TestRestore_AddsMissingDocuments(t *testing.T) {
-	source := NewLog(t, 1).RaisedTo(format.LevelDeferred)
+	source := NewLog(t, 1)
 	source.Members[0].Login("alice", `{}`)
 	source.Members[0].MustPutDocument("tokens/keys", "archived", 0)
 	source.Members[0].MustPutDocument("webhooks/1", "archived", 0)
@@ -94,7 +94,7 @@ func TestRestore_AddsMissingDocuments(t *testing.T) {
 		t.Fatalf("the archive has %d documents", got)
 	}
 
-	l := NewLog(t, 2).RaisedTo(format.LevelDeferred)
+	l := NewLog(t, 2)
 	m := l.Members[0]
 	own := m.MustPutDocument("tokens/keys", "own", 0)
 	index := m.Index().Index

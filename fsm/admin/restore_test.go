@@ -21,7 +21,7 @@ import (
 )
 
 func TestRestore_RunningClusterChangesOnlyData(t *testing.T) {
-	l := NewLog(t, 2).Operated()
+	l := NewLog(t, 2)
 	m := l.Members[0]
 	alice, bob, carol := m.Login("alice", `{"n":1}`).Token, m.Login("bob", `{"n":1}`).Token, m.Login("carol", `{"n":1}`).Token
 	label := "phone"
@@ -93,7 +93,7 @@ func TestRestore_EmptyClusterNeedsChoice(t *testing.T) {
 	archive := m.Saved()
 
 	empty := func() *Log {
-		l := NewLog(t, 2).Operated()
+		l := NewLog(t, 2)
 		l.Advance(70 * time.Minute) // all archived sessions except that of alice have expired by then
 		l.Tick()
 		return l
@@ -116,7 +116,7 @@ func TestRestore_EmptyClusterNeedsChoice(t *testing.T) {
 		}
 		m.MustDead(*rotated.Token)
 		WantCode(t, m.CheckLogin(t.Context(), session.Login{UserID: "carol", IssuedAt: Midnight}, session.Consistency{}), session.CodeLoginInvalid)
-		_, err := m.RevokeLogin(t.Context(), session.RevokeLogin{Issuer: "iss", SID: "gone", TokenID: Fixed[[32]byte](1)})
+		_, err := m.RevokeLogin(t.Context(), session.RevokeLogin{Issuer: "iss", SID: "other", TokenID: Fixed[[32]byte](1)})
 		WantCode(t, err, session.CodeIdempotencyConflict)
 	})
 	t.Run("all", func(t *testing.T) {
@@ -150,14 +150,14 @@ func TestRestore_EmptyClusterNeedsChoice(t *testing.T) {
 		}
 	})
 	t.Run("all, but for what a provider has ended here", func(t *testing.T) {
-		m := NewLog(t, 1).Operated().Members[0]
+		m := NewLog(t, 1).Members[0]
 		must.Get(m.RevokeLogin(t.Context(), session.RevokeLogin{Issuer: "iss", SID: "sid", TokenID: Fixed[[32]byte](9)}))(t)
 		if done := m.MustRestore(archive, "all"); done.Restored != 3 || done.Dead != 1 {
 			t.Errorf("%+v", done)
 		}
 	})
 	t.Run("all, of a clock that was ahead", func(t *testing.T) {
-		l := NewLog(t, 1).Operated()
+		l := NewLog(t, 1)
 		m := l.Members[0]
 		m.MustRestore(archive, "all")
 		if v := m.MustLive(*rotated.Token); v.Session.LastActiveAt != Midnight || v.Session.ExpiresAt() != Midnight.Add(time.Hour) {
@@ -171,7 +171,7 @@ func TestRestore_EmptyClusterNeedsChoice(t *testing.T) {
 		ahead := NewLog(t, 1)
 		ahead.Advance(30 * 24 * time.Hour)
 		token := ahead.Members[0].Login("alice", `{}`).Token
-		m := NewLog(t, 1).Operated().Members[0]
+		m := NewLog(t, 1).Members[0]
 		m.MustRestore(ahead.Members[0].Saved(), "all")
 		if s := m.MustLive(token).Session; s.AbsoluteExpiresAt.Sub(s.CreatedAt) != 24*time.Hour {
 			t.Errorf("a session of a day lives from %s to %s", s.CreatedAt, s.AbsoluteExpiresAt)
@@ -180,7 +180,7 @@ func TestRestore_EmptyClusterNeedsChoice(t *testing.T) {
 }
 
 func TestRestore_BadArchiveChangesNothing(t *testing.T) {
-	l := NewLog(t, 1).Operated()
+	l := NewLog(t, 1)
 	m := l.Members[0]
 	m.Login("alice", `{"n":1}`)
 	whole := m.Saved()
@@ -207,7 +207,7 @@ func TestRestore_BadArchiveChangesNothing(t *testing.T) {
 }
 
 func TestRestore_ArchiveSentAsTextIsDamaged(t *testing.T) {
-	m := NewLog(t, 1).Operated().Members[0]
+	m := NewLog(t, 1).Members[0]
 	whole := Forge(t, snapshot.Header{Kind: snapshot.Saved, Cluster: 0xfeed, Index: '\n', Hash: 99})
 	for name, archive := range map[string][]byte{
 		"without zeros": bytes.ReplaceAll(whole, []byte{0}, nil),
@@ -225,21 +225,21 @@ func TestRestore_ArchiveSentAsTextIsDamaged(t *testing.T) {
 // states of the members would diverge. So a cluster rejects a restore until it has
 // reached the feature level of the archive.
 func TestRestore_RequiresArchivesLevel(t *testing.T) {
-	newer := NewLog(t, 1).RaisedTo(format.LevelDeferred).Members[0]
+	newer := NewLog(t, 1).Members[0]
 	newer.Login("alice", `{}`)
 	archive := newer.Saved()
 	InBubble(t, 1, func(t *testing.T, l *Log) {
-		m := l.Operated().Members[0]
+		m := l.Members[0]
 		before := l.Counted()
 		_, err := m.RestoreFrom(archive, "all")
-		if WantCode(t, err, session.CodeUpgradePending); !strings.Contains(err.Error(), "level 2, but this request needs 3") || l.Counted() != before {
+		if WantCode(t, err, session.CodeUpgradePending); !strings.Contains(err.Error(), "level 9, but this request needs 10") || l.Counted() != before {
 			t.Error(err)
 		}
-		l.RaisedTo(format.LevelDeferred)
+		l.RaisedTo(format.KnownLevel)
 		if done := m.MustRestore(archive, "all"); done.Restored != 1 {
 			t.Errorf("%+v", done)
 		}
-	})
+	}, AtLevel(format.BaseLevel))
 }
 
 // crowd creates n sessions with so much data that an archive of them has several chunks.
@@ -279,12 +279,12 @@ func TestRestore_Resumes(t *testing.T) {
 	crowd(t, source, 120)
 	must.Get(source.Members[0].RevokeUser(t.Context(), session.RevokeUser{Actor: Service(), UserID: "gone"}))(t)
 	archive := source.Members[0].Saved()
-	whole := NewLog(t, 1).Operated().Members[0].MustRestore(archive, "all")
+	whole := NewLog(t, 1).Members[0].MustRestore(archive, "all")
 	if whole.Restored != 120 {
 		t.Fatalf("%+v", whole)
 	}
 	for after := range 9 { // a restore takes 8 commands: begin, six chunks, end
-		l := NewLog(t, 2).Operated()
+		l := NewLog(t, 2)
 		m := l.Members[0]
 		ctx, cancel := context.WithCancel(t.Context())
 		m.ReopenOn(&interrupted{Member: m, left: after, cancel: cancel})
@@ -312,13 +312,13 @@ func TestRestore_Resumes(t *testing.T) {
 }
 
 func TestRestore_CountsSessionsAndItems(t *testing.T) {
-	m := NewLog(t, 1).Operated().Members[0]
+	m := NewLog(t, 1).Members[0]
 	m.Login("alice", `{}`)
 	m.Put("a", "1")
 	m.Put("b", "2")
 	archive := m.Saved()
 	for after := range 4 { // a restore takes 4 commands: begin, the session, the items, end
-		l := NewLog(t, 2).Operated()
+		l := NewLog(t, 2)
 		m := l.Members[0]
 		ctx, cancel := context.WithCancel(t.Context())
 		m.ReopenOn(&interrupted{Member: m, left: after, cancel: cancel})
@@ -338,7 +338,7 @@ func TestRestore_SurvivesElections(t *testing.T) {
 	source := NewLog(t, 1)
 	crowd(t, source, 60)
 	archive := source.Members[0].Saved()
-	l := NewLog(t, 2).Operated()
+	l := NewLog(t, 2)
 	l.ResponsesLost = 100
 	if done := l.Members[0].MustRestore(archive, "all"); done.Restored != 60 || done.Unchanged != 0 {
 		t.Errorf("%+v", done)
@@ -380,7 +380,7 @@ func TestRestore_ChunksApplyOnceInAnyOrder(t *testing.T) {
 	id := format.RestoreID(ContentsOf(t, archive).Checksum)
 	for seed := range uint64(20) {
 		chance := rand.New(rand.NewPCG(seed, 7))
-		l := NewLog(t, 2).Operated()
+		l := NewLog(t, 2)
 		begin := format.EncodeCommand(format.Envelope{Type: format.CmdRestore}, &format.RestoreBeginBody{ID: id, Mode: 1, Size: 8 << 10})
 		end := format.EncodeCommand(format.Envelope{Type: format.CmdRestored}, &format.RestoreEndBody{ID: id, Chunks: uint64(len(chunks)), Cluster: 5})
 		if p := l.Entry(begin, end, format.EncodeCommand(format.Envelope{Type: format.CmdRestoring}, &format.RestoreChunkBody{ID: format.RestoreID{1}})); p[0].Code != format.CodeOK || p[1].Code != format.CodeInvalidRequest || p[2].Code != format.CodeInvalidRequest {
@@ -430,7 +430,7 @@ func TestRestore_BadChunkChangesNothing(t *testing.T) {
 	crowd(t, source, 2)
 	archive := source.Members[0].Saved()
 	good := chunksOf(t, archive, 1<<20)[0]
-	l := NewLog(t, 2).Operated()
+	l := NewLog(t, 2)
 	id := format.RestoreID{1}
 	l.Entry(format.EncodeCommand(format.Envelope{Type: format.CmdRestore}, &format.RestoreBeginBody{ID: id, Mode: 1, Size: 1}))
 	_, hash := l.Members[1].Machine.Hash()
@@ -465,7 +465,7 @@ func TestRestore_LatestWins(t *testing.T) {
 	source := NewLog(t, 1)
 	crowd(t, source, 60)
 	archive := source.Members[0].Saved()
-	l := NewLog(t, 1).Operated()
+	l := NewLog(t, 1)
 	m := l.Members[0]
 	ctx, cancel := context.WithCancel(t.Context())
 	m.ReopenOn(&interrupted{Member: m, left: 2, cancel: cancel})

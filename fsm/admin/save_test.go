@@ -42,7 +42,7 @@ func TestSave_HasEveryWriteAndNoSecret(t *testing.T) {
 	want := format.Contents{
 		Header:   snapshot.Header{Cluster: Cluster, Index: index, Term: 1, Stamp: stamp, Kind: snapshot.Saved, Hash: got.Header.Hash},
 		Sessions: 3, Users: 2, Anonymous: 1, NotBefores: 1, EndedLogins: 2, Events: 4, Pairs: 1 + 3 + 4 + 2 + 3,
-		RawBytes: got.RawBytes, Checksum: got.Checksum, Level: format.LevelFirst,
+		RawBytes: got.RawBytes, Checksum: got.Checksum, Level: format.KnownLevel,
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)

@@ -89,7 +89,8 @@ func TestListEvents_Filters(t *testing.T) {
 }
 
 func TestListEvents_StartsAtOldestKept(t *testing.T) {
-	l := NewLog(t, 1)
+	l := NewLog(t, 1, AtLevel(format.LevelDeferred)) // no histories, whose events outlast the others
+
 	m := l.Members[0]
 	manyEvents(t, l, 500)
 	for more := true; more; {

@@ -153,12 +153,6 @@ func (m *Member) Targets(q session.ListAudit) (got []string) {
 	}
 }
 
-// Operated lets the cluster use the commands for restores and items.
-func (l *Log) Operated() *Log {
-	l.T.Helper()
-	return l.RaisedTo(format.LevelItems)
-}
-
 // RestoreFrom restores an archive.
 func (m *Member) RestoreFrom(archive []byte, keep string) (session.RestoreOutcome, error) {
 	return m.Restore(context.Background(), bytes.NewReader(archive), keep)

@@ -27,10 +27,10 @@ func (m *Member) Scanned(page int) (keys []string) {
 	}
 }
 
-// NewValueLog returns a log with two members, at a feature level that supports Redis values.
+// NewValueLog returns a log with two members.
 func NewValueLog(t testing.TB, configure ...func(*Config)) *Log {
 	t.Helper()
-	return NewLog(t, 2, configure...).Deferring(DirectSessions)
+	return NewLog(t, 2, configure...)
 }
 
 // Change executes operations in the namespace "app", and returns the results.

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfastdb/holdfast/fsm/format"
 	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/session"
@@ -22,10 +21,6 @@ func loginOf(key, user string) session.PutItem {
 	put := ownedBy(key, user)
 	put.Login = &session.ItemLogin{UserID: user, Issuer: "provider", Subject: user, SID: key}
 	return put
-}
-
-func newest(t *testing.T, configure ...func(*Config)) *Member {
-	return NewLog(t, 1, configure...).RaisedTo(format.KnownLevel).Members[0]
 }
 
 func wantEvents(t *testing.T, m *Member, want ...string) {
@@ -75,7 +70,7 @@ func TestLink_ItemAndSessionEndTogether(t *testing.T) {
 				if keys := m.Keys(session.ListItems{Namespace: "sess"}); keys != nil {
 					t.Errorf("the list has %q", keys)
 				}
-				restored := newest(t)
+				restored := NewMember(t)
 				restored.Log.Advance(time.Minute)
 				if got := restored.MustRestore(m.Saved(), "all"); got.Restored != 0 {
 					t.Errorf("a backup brings back %+v", got)
@@ -91,7 +86,7 @@ func TestLink_ItemAndSessionEndTogether(t *testing.T) {
 }
 
 func TestLink_FollowsTheUserOfTheItem(t *testing.T) {
-	m := newest(t)
+	m := NewMember(t)
 	for _, put := range []session.PutItem{ownedBy("k", ""), loginOf("k", "ada"), loginOf("k", "ada"), loginOf("k", "bob"), ownedBy("k", "")} {
 		m.MustPut(put)
 		m.Holds("k", "v")
@@ -125,13 +120,13 @@ func TestLink_Limit(t *testing.T) {
 }
 
 func TestLinkItem_AdoptsWithoutLoggingOut(t *testing.T) {
-	l := NewLog(t, 1, func(c *Config) { c.Policy.MaxPerUser = 1 }).RaisedTo(format.LevelRetention)
+	l := NewLog(t, 1, func(c *Config) { c.Policy.MaxPerUser = 1 })
 	m := l.Members[0]
-	first := m.MustPut(loginOf("a", "ada"))
-	m.MustPut(loginOf("b", "ada"))
+	first := m.MustPut(ownedBy("a", "ada"))
+	m.MustPut(ownedBy("b", "ada"))
 	m.MustPut(ownedBy("guest", ""))
 	wantEvents(t, m)
-	l.RaisedTo(format.LevelVisitors).Advance(time.Minute)
+	l.Advance(time.Minute)
 	marker := ownedBy("marker", "ada")
 	marker.TTL = time.Minute
 	m.MustPut(marker)
@@ -153,7 +148,7 @@ func TestLinkItem_AdoptsWithoutLoggingOut(t *testing.T) {
 
 func TestLink_BackupOfAnOldLogin(t *testing.T) {
 	const year = 365 * 24 * time.Hour
-	m, restored := newest(t), newest(t)
+	m, restored := NewMember(t), NewMember(t)
 	put := loginOf("k", "ada")
 	put.TTL = session.MaxTTL
 	for range 3 {

@@ -71,7 +71,7 @@ var ProblemTypes = map[session.Code]problemType{
 	},
 	session.CodePayloadTooLarge: {
 		Status: http.StatusRequestEntityTooLarge, Title: "Too large",
-		Help: "The limit is 512 KiB for a body (1 MiB for several items), 512 KiB for an item (64 KiB below feature level 9), and 64 KiB for the data of a session after a patch.",
+		Help: "The limit is 512 KiB for a body (1 MiB for several items), 512 KiB for an item, and 64 KiB for the data of a session after a patch.",
 	},
 	session.CodeUnsupportedMediaType: {
 		Status: http.StatusUnsupportedMediaType, Title: "The media type is not supported",
