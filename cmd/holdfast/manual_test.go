@@ -20,7 +20,7 @@ import (
 
 var update = flag.Bool("update", false, "write the generated parts of the manual anew")
 
-const runningMembers = `"leader":"n1","term":2,"feature_level":5,"healthy":true,"failure_tolerance":1,"members":[
+const runningMembers = `"leader":"n1","term":2,"feature_level":10,"healthy":true,"failure_tolerance":1,"members":[
 {"id":"n1","voter":true,"state":"leader","last_contact_ms":85,"disk_free_bytes":84,"disk_size_bytes":100,"healthy":true},
 {"id":"n2","voter":true,"state":"follower","last_contact_ms":87,"disk_free_bytes":83,"disk_size_bytes":100,"healthy":true},
 {"id":"n3","voter":true,"state":"follower","last_contact_ms":81,"disk_free_bytes":84,"disk_size_bytes":100,"healthy":true}]}`
@@ -32,7 +32,7 @@ var sampleResponses = map[string]map[string]string{
 		"cluster/nodes/n4": `{"changed":true,"voters_before":4,"voters":3,"failure_tolerance_before":1,"failure_tolerance":1}`,
 	},
 	"trouble.md": {
-		"cluster/status": `{"cluster":"5b267ca64fa5e50a","leader":"","term":2,"feature_level":5,"healthy":false,"failure_tolerance":0,"members":[
+		"cluster/status": `{"cluster":"5b267ca64fa5e50a","leader":"","term":2,"feature_level":10,"healthy":false,"failure_tolerance":0,"members":[
 {"id":"n1","cluster_addr":"192.0.2.11:7001","voter":true,"state":"down","last_contact_ms":-1,"healthy":false,"detail":"does not respond"},
 {"id":"n2","cluster_addr":"192.0.2.12:7001","voter":true,"state":"down","last_contact_ms":-1,"healthy":false,"detail":"does not respond"},
 {"id":"n3","voter":true,"state":"candidate","last_contact_ms":22900,"disk_free_bytes":84,"disk_size_bytes":100,"healthy":false}]}`,
