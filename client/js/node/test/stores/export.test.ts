@@ -39,7 +39,7 @@ test("the export writes the serializer's text without the id, for the remaining 
 test("the export counts each session that it can't copy", async () => {
   const store = open({ secret: "secret" });
   await store.set("good", sessionOf("ada"));
-  await store.set("no room for the id", sessionOf("x".repeat(65_400)));
+  await store.set("no room for the id", sessionOf("x".repeat(524_152)));
   await open().set("id under the service key", sessionOf("bob"));
   await open({ secret: "other" }).set("data under another secret", sessionOf("eve"));
   await open({ secret: "secret", serializer: JSON }).set("unknown serializer", sessionOf("joe"));

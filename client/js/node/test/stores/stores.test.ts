@@ -433,12 +433,11 @@ describe("express-session", () => {
   });
 
   test("tells the ids of sessions to whoever has the secret, also of one that needs all the room", async () => {
-    const large = "a".repeat(65_450);
+    const large = "a".repeat(524_200);
     const cookie = { originalMaxAge: null };
     await shop.store.set("one", { cookie } as SessionData);
     await shop.store.set("two", { cookie, plan: large } as SessionData);
-    await shop.store.set("large", { cookie, plan: large + large } as SessionData);
-    await shop.store.set("largest", { cookie, plan: "a".repeat(524_200) } as SessionData);
+    await shop.store.set("large", { cookie, plan: large.slice(1000) } as SessionData);
     expect((await shop.store.ids()).sort()).toEqual(["large", "one"]);
     expect(await shop.store.get("two")).toMatchObject({ plan: large });
     const other = new Shop(open(), { secret: "another" });
