@@ -152,7 +152,10 @@ func tenantPartOf(issuer string) string {
 // keysIn returns the keys in a JWKS. It also accepts a single JWK and a JSON array of JWKs, because key generators
 // print these forms. isSet is true only for an object with the array "keys".
 func keysIn(raw []byte) (keys []json.RawMessage, isSet bool, err error) {
-	raw = textfile.Decode(raw)
+	raw, err = textfile.Decode(raw)
+	if err != nil {
+		return nil, false, err
+	}
 	start := bytes.TrimSpace(raw)
 	if bytes.HasPrefix(start, []byte("-----BEGIN")) {
 		return nil, false, errors.New("this is a PEM file, but a JSON Web Key Set is required: {\"keys\":[…]}")

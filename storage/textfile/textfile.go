@@ -8,13 +8,14 @@ package textfile
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"regexp"
 
-	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // byteOrderMark is the Unicode byte-order mark, encoded in UTF-8.
@@ -41,23 +42,28 @@ func ReadFrom(file *os.File, limit int64) ([]byte, error) {
 	if int64(len(raw)) > limit {
 		return nil, fmt.Errorf("%s is larger than %d bytes", file.Name(), limit)
 	}
-	return Decode(raw), nil
+	text, err := Decode(raw)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", file.Name(), err)
+	}
+	return text, nil
 }
 
 // Decode returns the text in UTF-8 with line feeds and without byte-order marks. It
-// recognizes UTF-16 by a byte-order mark or by an ASCII character at the beginning. It does
-// not convert other encodings.
-func Decode(raw []byte) []byte {
-	if utf16 := utf16Of(raw); utf16 != nil {
-		// The decoder replaces bytes that it cannot decode by U+FFFD and returns no
-		// error.
-		raw, _ = utf16.NewDecoder().Bytes(raw)
+// converts UTF-16 that begins with a byte-order mark, and no other encoding.
+func Decode(raw []byte) ([]byte, error) {
+	raw, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), raw)
+	if err != nil {
+		return nil, err
+	}
+	if bytes.IndexByte(raw[:min(2, len(raw))], 0) >= 0 {
+		return nil, errors.New("it has NUL bytes, so it's damaged, or UTF-16 without a byte-order mark: save it as UTF-8")
 	}
 	// A file that was joined from several files may also have byte-order marks in the
 	// middle.
 	raw = bytes.ReplaceAll(raw, byteOrderMark, nil)
 	raw = bytes.ReplaceAll(raw, []byte("\r\n"), []byte("\n"))
-	return bytes.ReplaceAll(raw, []byte("\r"), []byte("\n"))
+	return bytes.ReplaceAll(raw, []byte("\r"), []byte("\n")), nil
 }
 
 // pastedKey matches a line with one key, as in an env file, in YAML, or in a list: export NAME="key", # comment
@@ -71,19 +77,4 @@ func BareKeys(text []byte) []byte {
 		lines[i] = pastedKey.ReplaceAll(bytes.TrimSpace(line), []byte("$1"))
 	}
 	return bytes.Join(lines, []byte("\n"))
-}
-
-// utf16Of returns the kind of UTF-16 (little-endian or big-endian) in which the text is
-// encoded, or nil if it is not UTF-16.
-func utf16Of(raw []byte) encoding.Encoding {
-	if len(raw) < 2 {
-		return nil
-	}
-	switch first, second := raw[0], raw[1]; {
-	case first == 0xFF && second == 0xFE, first != 0 && second == 0:
-		return unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)
-	case first == 0xFE && second == 0xFF, first == 0 && second != 0:
-		return unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)
-	}
-	return nil
 }

@@ -16,7 +16,7 @@ func TestDecode_HandlesAnyTextEncoding(t *testing.T) {
 	const want = "# Schlüssel 🔑\nabc\n\n{}"
 	trailing := regexp.MustCompile(`[ \t]+(\n|$)`) // these blanks do not matter, because callers trim each line
 	for name, saved := range textfiletest.SavedForms(want + "\n") {
-		got := trailing.ReplaceAllString(string(textfile.Decode(saved)), "$1")
+		got := trailing.ReplaceAllString(string(must.Get(textfile.Decode(saved))(t)), "$1")
 		if strings.TrimSuffix(got, "\n") != want {
 			t.Errorf("%s: got %q, want %q", name, got, want)
 		}
@@ -24,15 +24,23 @@ func TestDecode_HandlesAnyTextEncoding(t *testing.T) {
 }
 
 func TestDecode_RemovesBOMBetweenJoinedFiles(t *testing.T) {
-	if got := string(textfile.Decode([]byte("\uFEFFa\r\n\uFEFFb\r\n"))); got != "a\nb\n" {
+	if got := string(must.Get(textfile.Decode([]byte("\uFEFFa\r\n\uFEFFb\r\n")))(t)); got != "a\nb\n" {
 		t.Errorf("got %q", got)
 	}
 }
 
 func TestDecode_KeepsOtherBytes(t *testing.T) {
-	for _, text := range []string{"", "a", "\x00", "# Schl\xFCssel\n", "\x00\x00\x00\x01", "\xEF\xBB"} {
-		if got := string(textfile.Decode([]byte(text))); got != text {
+	for _, text := range []string{"", "a", "# Schl\xFCssel\n", "\xEF\xBB"} {
+		if got := string(must.Get(textfile.Decode([]byte(text)))(t)); got != text {
 			t.Errorf("got %q, want %q", got, text)
+		}
+	}
+}
+
+func TestDecode_RejectsUTF16WithoutBOM(t *testing.T) {
+	for _, text := range []string{"a\x00\n\x00", "\x00a\x00\n"} {
+		if _, err := textfile.Decode([]byte(text)); err == nil || !strings.Contains(err.Error(), "UTF-16") {
+			t.Errorf("%q: %v", text, err)
 		}
 	}
 }

@@ -24,8 +24,6 @@ func SavedForms(text string) map[string][]byte {
 		"Notepad, UTF-8 with a mark":    []byte("\uFEFF" + windows),
 		"Notepad, UTF-16 LE":            encode(unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), windows),
 		"Notepad, UTF-16 BE":            encode(unicode.UTF16(unicode.BigEndian, unicode.UseBOM), windows),
-		"UTF-16 LE without a mark":      encode(unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM), text),
-		"UTF-16 BE without a mark":      encode(unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM), text),
 		"UTF-8, no line end at the end": []byte(strings.TrimSuffix(text, "\n")),
 	}
 }

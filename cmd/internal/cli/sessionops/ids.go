@@ -79,10 +79,13 @@ func readInput(stdin io.Reader) (string, error) {
 	if err == nil && len(raw) > maxInputBytes {
 		err = fmt.Errorf("more than %d bytes: split the IDs into several calls", maxInputBytes)
 	}
+	if err == nil {
+		raw, err = textfile.Decode(raw)
+	}
 	if err != nil {
 		return "", fmt.Errorf("standard input: %w", err)
 	}
-	return string(textfile.Decode(raw)), nil
+	return string(raw), nil
 }
 
 // ReadUsers returns the user ID in an argument. For "-", it returns those in stdin, one per line.
