@@ -18,16 +18,9 @@ import (
 )
 
 const (
-	// keyFileVersion is the version of a file that every release can read.
-	keyFileVersion = 1
-	// The versions of a file with keys for the Redis port, with keys that are limited to a tenant, with keys for support staff,
-	// with keys that may not flush, and with keys for sessions without a tenant. Releases that do not know such keys reject the file.
-	redisKeyFileVersion    = 2
-	tenantKeyFileVersion   = 3
-	supportKeyFileVersion  = 4
-	noFlushKeyFileVersion  = 5
-	noTenantKeyFileVersion = 6
-	maxKeyFileBytes        = 1 << 20
+	// keyFileVersion is the version that is written. Versions 1 to 5 only lack some roles and fields.
+	keyFileVersion  = 6
+	maxKeyFileBytes = 1 << 20
 )
 
 // ErrNoSuchKey is returned by RevokeKey if the file has no key with the given name.
@@ -122,8 +115,8 @@ func parseKeyFile(raw []byte) ([]Key, error) {
 	if err := json.Unmarshal(raw, &head); err != nil {
 		return nil, atLine(raw, err)
 	}
-	if head.Version < keyFileVersion || head.Version > noTenantKeyFileVersion {
-		return nil, fmt.Errorf("format version %d is not supported: this binary reads versions %d to %d", head.Version, keyFileVersion, noTenantKeyFileVersion)
+	if head.Version < 1 || head.Version > keyFileVersion {
+		return nil, fmt.Errorf("format version %d is not supported: this binary reads versions 1 to %d", head.Version, keyFileVersion)
 	}
 	decoder := json.NewDecoder(bytes.NewReader(raw))
 	decoder.DisallowUnknownFields()
@@ -181,18 +174,6 @@ func writeKeyFile(path string, keys []Key) error {
 			Name: k.Name, Role: k.Role, Tenant: tenant, NoTenant: noTenant, Namespaces: k.Namespaces, NoFlush: k.NoFlush,
 			SHA256: hex.EncodeToString(k.hash[:]), Created: k.Created,
 		})
-		switch {
-		case noTenant:
-			file.Version = noTenantKeyFileVersion
-		case k.NoFlush:
-			file.Version = max(file.Version, noFlushKeyFileVersion)
-		case k.Role == RoleSupport:
-			file.Version = max(file.Version, supportKeyFileVersion)
-		case k.Tenant != "":
-			file.Version = max(file.Version, tenantKeyFileVersion)
-		case k.Role == RoleRedis:
-			file.Version = max(file.Version, redisKeyFileVersion)
-		}
 	}
 	raw, err := json.MarshalIndent(file, "", "  ")
 	if err != nil {

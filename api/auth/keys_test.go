@@ -2,7 +2,6 @@ package auth
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"net/url"
 	"os"
@@ -15,7 +14,6 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/internal/testing/must"
-	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/storage/textfile/textfiletest"
 )
 
@@ -209,33 +207,11 @@ func TestKeys_RedisKeyOnlyForRedisPort(t *testing.T) {
 	}
 }
 
-func TestKeyFile_UsesLowestPossibleVersion(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "keys.json")
-	version := func() int {
-		t.Helper()
-		raw := must.Get(os.ReadFile(path))(t)
-		var file keyFile
-		must.Do(t, json.Unmarshal(raw, &file))
-		return file.Version
-	}
-	keys := []Key{
-		{Name: "web", Role: RoleService},
-		{Name: "shop", Role: RoleRedis, Namespaces: []string{"shop"}},
-		{Name: "acme", Role: RoleService, Tenant: "acme"},
-		{Name: "desk", Role: RoleSupport},
-		{Name: "blog", Role: RoleRedis, Namespaces: []string{"blog"}, NoFlush: true},
-		{Name: "office", Role: RoleService, Tenant: session.NoTenant},
-	}
-	for i, key := range keys {
-		must.Get(AddKey(path, key))(t)
-		if got := version(); got != i+1 {
-			t.Errorf("version %d with the key %s", got, key.Name)
-		}
-	}
-	for i := len(keys) - 1; i > 0; i-- {
-		must.Do(t, RevokeKey(path, keys[i].Name))
-		if got := version(); got != i {
-			t.Errorf("version %d after the key %s was revoked", got, keys[i].Name)
+func TestKeyFile_ReadsEveryVersion(t *testing.T) {
+	for version := range 8 {
+		_, err := parseKeyFile([]byte(`{"keys":[],"version":` + strconv.Itoa(version) + `}`))
+		if known := version >= 1 && version <= 6; (err == nil) != known {
+			t.Errorf("version %d: %v", version, err)
 		}
 	}
 }

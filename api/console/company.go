@@ -41,7 +41,7 @@ func (s *Server) openCompany() (*company, error) {
 		return nil, nil
 	}
 	client, err := sso.Open(sso.Config{
-		OpenID: s.cfg.OpenID.OpenID, Flags: "console", Cookie: companyCookie, Purpose: "company login v1", PlainCookie: true, Secure: s.secure,
+		OpenID: s.cfg.OpenID.OpenID, Flags: "console", Cookie: companyCookie, Purpose: "company login v1", Secure: s.secure,
 		Seals: s.seals, Now: s.cfg.Now, Logger: s.cfg.Logger,
 	})
 	return &company{client, s.cfg.OpenID}, err

@@ -2,11 +2,9 @@ package console
 
 import (
 	"fmt"
-	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -73,18 +71,6 @@ func TestSSO_HandlesRepeatedOrExpiredCallback(t *testing.T) {
 	got := late.back()
 	if page := got.Body.String(); got.Code != http.StatusBadRequest || !strings.Contains(page, "be completed") || !strings.Contains(page, "Log in with") {
 		t.Errorf("hours later: %d %s", got.Code, page)
-	}
-}
-
-// During a rolling upgrade, a login may begin at a node of an older release and return to a newer one, or the other way round. Older
-// releases have a single cookie.
-func TestSSO_AcceptsCookieOfOlderRelease(t *testing.T) {
-	p := staffProvider(t)
-	b := companyNode(t, p, nil).browser()
-	login := b.tab(t, p, "/live")
-	maps.DeleteFunc(b.cookies, func(name, _ string) bool { return name != "__Host-holdfast-console-sso" })
-	if login.back(); b.who() != "support u1" || len(b.cookies) != 1 {
-		t.Errorf("%s, with the cookies %v", b.who(), slices.Collect(maps.Keys(b.cookies)))
 	}
 }
 

@@ -211,14 +211,7 @@ func (c *Client) keep(w http.ResponseWriter, r *http.Request, begun *Attempt) er
 		return err
 	}
 	size := len(sealed)
-	if c.cfg.PlainCookie {
-		size += len(sealed)
-		c.setCookie(w, c.cookieName(), sealed, "/", attemptLife)
-	}
 	for _, older := range c.attempts(r) {
-		if older.cookie == c.cookieName() {
-			continue // it was just replaced
-		}
 		if size += older.size; size > maxAttemptBytes {
 			c.setCookie(w, older.cookie, "", "/", 0)
 		}

@@ -62,10 +62,8 @@ type Config struct {
 	Flags string
 	// Cookie begins the names of the cookies with logins that have begun, and Purpose separates their encryption from others.
 	Cookie, Purpose string
-	// PlainCookie also stores the newest login under the name Cookie itself, the only one that releases before 0.4.0 read.
-	PlainCookie bool
-	Secure      bool // browsers use HTTPS
-	Seals       Sealer
+	Secure          bool // browsers use HTTPS
+	Seals           Sealer
 	// Now returns the time, which should differ little between the nodes.
 	Now func() time.Time
 	// TokenClock is the clock by which ID tokens expire. The default is the wall clock, as for login JWTs.

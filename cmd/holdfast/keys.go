@@ -120,7 +120,7 @@ func (p *program) keysCreateVerb() *cobra.Command {
 			f.BoolVar(&k.noTenant, "no-tenant", false, "for the service role: limit the key to sessions without a tenant, and to the items in --namespaces (by default "+signInsNamespace+")")
 			f.NamesVar(&k.sameApp, "same-app-as", nil, "for the service role: comma-separated names of the keys whose logins the new key may share, as in a rotation")
 			f.NamesVar(&k.namespaces, "namespaces", nil, "comma-separated namespaces that the key can access; for --tenant, --no-tenant, and the redis role, where the first one is database 0")
-			f.BoolVar(&k.noFlush, "no-flush", false, "for the redis role: reject FLUSHDB and FLUSHALL; upgrade all nodes before you create such a key")
+			f.BoolVar(&k.noFlush, "no-flush", false, "for the redis role: reject FLUSHDB and FLUSHALL")
 			k.NodeFlags(f)
 			k.fileFlag(f)
 		},
@@ -145,12 +145,6 @@ func (p *program) keysCreateVerb() *cobra.Command {
 				return err
 			}
 			fmt.Fprintf(p.stderr, "This key is shown only once. Servers read %s at startup and on SIGHUP.\n", k.file)
-			if k.noFlush {
-				fmt.Fprintln(p.stderr, "Releases that do not know --no-flush reject this file now: upgrade all nodes before they read it.")
-			}
-			if k.noTenant {
-				fmt.Fprintln(p.stderr, "Releases that do not know --no-tenant reject this file now: upgrade all nodes before they read it.")
-			}
 			return p.printKey(k, text)
 		},
 	})

@@ -25,7 +25,8 @@ func (c Config) PolicyDigest() string {
 		Issuers, Audiences, Prefixes []string
 		Tenant                       string
 		Lifetime                     time.Duration
-		// These fields are omitted at their defaults, so that nodes of releases without these flags have the same digest.
+		// These fields are omitted at their defaults, so that a new flag keeps the digest: two releases that were
+		// built without a version both report "dev", and are compared during an upgrade.
 		LogoutAudiences     []string      `json:",omitempty"`
 		KeepWithoutSID      bool          `json:",omitempty"`
 		RefuseMachines      bool          `json:",omitempty"`

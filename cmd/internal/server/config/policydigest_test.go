@@ -9,7 +9,7 @@ func TestPolicyDigest_DiffersOnlyByPolicy(t *testing.T) {
 	plain := Config{IdleTimeout: time.Hour, ProtectedKeys: []string{"a", "b"}, JWTAudience: []string{"x", "y"}, ClientChange: "log", RedisExpireSlack: time.Minute}
 	same := plain
 	same.ProtectedKeys, same.JWTAudience = []string{"b", "a", "a"}, []string{"y", "x"}
-	same.TokenIssuer = "holdfast" // the default, which older releases do not have
+	same.TokenIssuer = "holdfast" // the default
 	same.NodeID, same.HTTPAddr, same.TLSCert = "n2", ":1", "cert"
 	if len(plain.PolicyDigest()) != 16 || same.PolicyDigest() != plain.PolicyDigest() {
 		t.Errorf("%s and %s", plain.PolicyDigest(), same.PolicyDigest())
@@ -41,7 +41,7 @@ func TestPolicyDigest_DiffersOnlyByPolicy(t *testing.T) {
 	}
 }
 
-// The nodes of the commits f5dc4b17 and 96e44ea5 report these digests.
+// Release 0.19.0 reports these digests.
 func TestPolicyDigest_MatchesReleases(t *testing.T) {
 	for want, args := range map[string][]string{
 		"882295e65b4d05bb": nil,
