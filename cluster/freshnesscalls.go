@@ -17,16 +17,14 @@ type askBody struct {
 	level     uint16        // the highest version of the commands that the node's release supports
 	store     uint64        // the random id of the node's data directory, or 0 if it has none
 	term      uint64        // the term in which the node followed the leader when it sent the request, or 0
-	process   uint64        // the random id of the node's process, or 0 from an older release
-	proofAge  time.Duration // the age of the node's last proof, or 0 from an older release
+	process   uint64        // the random id of the node's process
+	proofAge  time.Duration // the age of the node's last proof
 }
 
-// askSize is the size of the request in the first release. Later releases append the fields
-// "level", "store", "term", "process" and "proofAge".
-const askSize = 3*8 + 1
+const askSize = 3*8 + 1 + knownSize + 3*8
 
 func (q askBody) encode() []byte {
-	b := make([]byte, 0, askSize+2+4*8)
+	b := make([]byte, 0, askSize)
 	for _, v := range []uint64{q.applied, q.hashIndex, q.hash} {
 		b = binary.BigEndian.AppendUint64(b, v)
 	}
@@ -53,16 +51,10 @@ func decodeAsk(b []byte) (askBody, error) {
 		hash:      binary.BigEndian.Uint64(b[16:]),
 		wantsVote: b[24] == 1,
 	}
-	q.level, q.store, b = decodeKnown(b[askSize:])
-	if len(b) >= 8 {
-		q.term = binary.BigEndian.Uint64(b)
-	}
-	if len(b) >= 16 {
-		q.process = binary.BigEndian.Uint64(b[8:])
-	}
-	if len(b) >= 24 {
-		q.proofAge = time.Duration(binary.BigEndian.Uint64(b[16:]))
-	}
+	q.level, q.store, b = decodeKnown(b[25:])
+	q.term = binary.BigEndian.Uint64(b)
+	q.process = binary.BigEndian.Uint64(b[8:])
+	q.proofAge = time.Duration(binary.BigEndian.Uint64(b[16:]))
 	return q, nil
 }
 
@@ -77,11 +69,10 @@ type askResponse struct {
 	verdict byte
 }
 
-// askResponseSize is the size of the response in the first release. Later releases append the field "gap".
-const askResponseSize = 5*8 + 1
+const askResponseSize = 5*8 + 1 + 8
 
 func (a askResponse) encode() []byte {
-	b := make([]byte, 0, askResponseSize+8)
+	b := make([]byte, 0, askResponseSize)
 	for _, v := range []uint64{a.term, a.index, uint64(a.clock), a.last, a.cluster} {
 		b = binary.BigEndian.AppendUint64(b, v)
 	}
@@ -94,9 +85,7 @@ func decodeAskResponse(b []byte) (askResponse, error) {
 	}
 	u := func(i int) uint64 { return binary.BigEndian.Uint64(b[8*i:]) }
 	a := askResponse{proof: proof{term: u(0), index: u(1), clock: int64(u(2)), last: u(3), cluster: u(4)}, verdict: b[40]}
-	if len(b) >= askResponseSize+8 {
-		a.gap = int64(binary.BigEndian.Uint64(b[askResponseSize:]))
-	}
+	a.gap = int64(binary.BigEndian.Uint64(b[41:]))
 	return a, nil
 }
 

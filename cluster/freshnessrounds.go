@@ -16,7 +16,7 @@ type proof struct {
 	clock   int64  // the time of the log's clock when a majority had confirmed that the leader still leads
 	last    uint64 // the leader's last log index when a majority had confirmed that it still leads
 	cluster uint64
-	gap     int64 // see freshness.clockGap; 0 from an older release
+	gap     int64 // see freshness.clockGap
 }
 
 var errNotConfirmed = errors.New("a majority did not confirm the leader")

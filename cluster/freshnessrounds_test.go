@@ -62,7 +62,7 @@ func TestStrongRead_FollowerNeedsNoRound(t *testing.T) {
 		term := leader.node.leadingTerm()
 		for asked, want := range map[uint64]bool{term: true, term - 1: false, term + 1: false, 0: false} {
 			ctx, cancel := context.WithTimeout(s.t.Context(), 100*time.Millisecond)
-			q := askBody{applied: leader.node.mark.applied(), level: firstLevel, store: follower.node.store, term: asked}
+			q := askBody{applied: leader.node.mark.applied(), level: 1, store: follower.node.store, term: asked}
 			if _, err := leader.node.serveAsk(ctx, follower.id, q); (err == nil) != want {
 				t.Errorf("the leader of term %d answers a follower of term %d: %v", term, asked, err)
 			}

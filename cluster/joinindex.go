@@ -59,7 +59,10 @@ func (c *core) disableElections(config *raft.Config) {
 // leaders. And if it voted in that term before its data was deleted, it cannot vote a second
 // time. The caller must have locked formation.starting.
 func (c *core) saveJoin(leader string, response []byte) error {
-	if c.raft.Load() != nil || len(response) < 16 { // an older release sends neither of them
+	if len(response) < 16 {
+		return errMalformed
+	}
+	if c.raft.Load() != nil {
 		return nil
 	}
 	term, at := binary.BigEndian.Uint64(response), binary.BigEndian.Uint64(response[8:])

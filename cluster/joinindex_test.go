@@ -44,7 +44,7 @@ func (s *sim) joinAgain(one *simNode) (restore func()) {
 func TestJoinIndex_OlderDiskElectsNoStaleLeader(t *testing.T) {
 	for _, size := range []int{3, 5} {
 		t.Run(fmt.Sprint(size, " nodes"), func(t *testing.T) {
-			simulateAt(t, joinIndexLevel, size, func(s *sim) {
+			simulateAt(t, journalLevel, size, func(s *sim) {
 				leader := s.leader()
 				swapped, others := s.others(leader.id)[0], s.others(leader.id)[1:]
 				s.mustSet(leader, "before", "x")
@@ -94,39 +94,31 @@ func TestJoinIndex_OlderDiskElectsNoStaleLeader(t *testing.T) {
 	}
 }
 
-// Releases that know only feature level 4 cannot connect to an address with a join index.
-func TestJoinIndex_InAddressFromLevel5(t *testing.T) {
-	for level, joined := range map[uint16]bool{joinIndexLevel - 1: false, joinIndexLevel: true} {
-		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
-			simulateAt(t, level, 3, func(s *sim) {
-				leader := s.leader()
-				one := s.others(leader.id)[0]
-				s.joinAgain(one)
-				want := raft.ServerAddress(one.id)
-				if joined {
-					want = raftnet.Address(one.id, one.node.joinIndex.Load())
-				}
-				check := func(when string) {
-					t.Helper()
-					servers := leader.node.configuration().Servers
-					if i := slices.IndexFunc(servers, func(m raft.Server) bool { return string(m.ID) == one.id }); servers[i].Address != want {
-						t.Errorf("%s: the address is %s, want %s", when, servers[i].Address, want)
-					}
-				}
-				check("joined")
-				s.mustChange(leader, Change{Verb: VerbDemote, ID: one.id})
-				s.mustChange(leader, Change{Verb: VerbPromote, ID: one.id})
-				check("promoted")
-				s.mustChange(leader, Change{Verb: VerbTransfer, ID: one.id})
-				s.mustSet(leader, "k", "v")
-				if s.leader() != one {
-					t.Error("it does not lead")
-				}
-				check("leads")
-				s.kill(one.id)
-				s.start(one.id)
-				s.eventually(10*time.Second, "it takes part after a restart", func() bool { return one.node.Ready() == nil })
-			})
-		})
-	}
+func TestJoinIndex_StaysInAddress(t *testing.T) {
+	simulateAt(t, journalLevel, 3, func(s *sim) {
+		leader := s.leader()
+		one := s.others(leader.id)[0]
+		s.joinAgain(one)
+		want := raftnet.Address(one.id, one.node.joinIndex.Load())
+		check := func(when string) {
+			t.Helper()
+			servers := leader.node.configuration().Servers
+			if i := slices.IndexFunc(servers, func(m raft.Server) bool { return string(m.ID) == one.id }); servers[i].Address != want {
+				t.Errorf("%s: the address is %s, want %s", when, servers[i].Address, want)
+			}
+		}
+		check("joined")
+		s.mustChange(leader, Change{Verb: VerbDemote, ID: one.id})
+		s.mustChange(leader, Change{Verb: VerbPromote, ID: one.id})
+		check("promoted")
+		s.mustChange(leader, Change{Verb: VerbTransfer, ID: one.id})
+		s.mustSet(leader, "k", "v")
+		if s.leader() != one {
+			t.Error("it does not lead")
+		}
+		check("leads")
+		s.kill(one.id)
+		s.start(one.id)
+		s.eventually(10*time.Second, "it takes part after a restart", func() bool { return one.node.Ready() == nil })
+	})
 }

@@ -282,10 +282,13 @@ func (kr *keyRotation) onMembers(ctx context.Context, result KeyStep, r rotation
 // without the members' signing key would lose its connections to them. A node that signs
 // with the old key would prevent the removal of that key.
 func (kr *keyRotation) checkKeys(theirs []string) error {
-	if len(theirs) == 0 { // an older release does not send its keys
-		return nil
-	}
 	ours := kr.keyring.Load()
+	switch {
+	case len(ours.keys) == 0: // a simulated network has no keys
+		return nil
+	case len(theirs) == 0:
+		return errMalformed
+	}
 	first := ours.keys[0].Name()
 	if slices.Contains(theirs, first) && (theirs[0] == first || theirs[0] == ours.pending) {
 		return nil

@@ -11,15 +11,8 @@ import (
 // which level the log uses. The functions in this file tell the leader which level each
 // node supports, and reject nodes that could not read the log.
 
-// firstLevel is the feature level of releases that do not report one.
-const firstLevel = 1
-
 // journalLevel is the feature level from which on the log uses its journal.
 const journalLevel = 4
-
-// joinIndexLevel is the feature level from which on the address of a node that joins has its join
-// index. Releases that do not know this level cannot connect to such an address.
-const joinIndexLevel = 5
 
 // journalAllowed reports whether new entries may be appended to the journal. The table on
 // disk must have the feature level, so that a release that does not know the journal's format
@@ -47,17 +40,12 @@ func encodeJoin(level uint16, store uint64, keys []string) []byte {
 	return append(appendKnown(nil, level, store), strings.Join(keys, " ")...)
 }
 
-// decodeKnown decodes what appendKnown appended, and returns the rest. Older releases do not send
-// the id of the data directory, and the oldest ones no feature level either.
+// knownSize is the number of bytes that appendKnown appends.
+const knownSize = 2 + 8
+
+// decodeKnown decodes what appendKnown appended, and returns the rest. The caller has checked the length.
 func decodeKnown(b []byte) (level uint16, store uint64, rest []byte) {
-	if len(b) < 2 {
-		return firstLevel, 0, nil
-	}
-	level = max(firstLevel, binary.BigEndian.Uint16(b))
-	if len(b) < 2+8 {
-		return level, 0, nil
-	}
-	return level, binary.BigEndian.Uint64(b[2:]), b[2+8:]
+	return binary.BigEndian.Uint16(b), binary.BigEndian.Uint64(b[2:]), b[knownSize:]
 }
 
 // memberLevel implements Node.MemberLevel.

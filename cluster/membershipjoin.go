@@ -62,6 +62,9 @@ func (ms *membership) warnRejected(message, node string, reason error) {
 // serveJoin handles another node's request to be added to the cluster. It returns the
 // leader's term and the node's join index.
 func (ms *membership) serveJoin(ctx context.Context, from string, body []byte) ([]byte, error) {
+	if len(body) < knownSize {
+		return nil, errMalformed
+	}
 	if !ms.leading() {
 		return nil, errNotExecuted
 	}
@@ -110,10 +113,7 @@ func (ms *membership) admit(ctx context.Context, from string, level uint16, stor
 		return 0, ctx.Err()
 	}
 	joinIndex = r.LastIndex() // the entry that removed the former member is not after this index
-	address := raft.ServerAddress(from)
-	if reached, _ := ms.machine.Level(); reached >= joinIndexLevel {
-		address = raftnet.Address(from, joinIndex)
-	}
+	address := raftnet.Address(from, joinIndex)
 	if err := ms.awaitFuture(r.AddNonvoter(raft.ServerID(from), address, 0, timeout)); err != nil {
 		return 0, fmt.Errorf("add %s: %w", from, err)
 	}

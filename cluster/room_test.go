@@ -244,13 +244,13 @@ func healAfter(t *testing.T, downtime time.Duration) {
 		leader := r.nodes["n1"]
 		r.write(10 * time.Second)
 		r.kill("n1")
-		leader.disk.reached, leader.disk.known = joinIndexLevel, joinIndexLevel
+		leader.disk.reached, leader.disk.known = journalLevel, journalLevel
 		r.start("n1")
 		r.eventually(time.Minute, "n1 leads", leader.node.Leading)
 		r.write(10 * time.Second)
 		r.kill("n3")
 		r.wipe("n3")
-		r.nodes["n3"].disk.known = joinIndexLevel
+		r.nodes["n3"].disk.known = journalLevel
 		r.disks["n3"].free.Store(165)
 		time.Sleep(downtime)
 		for _, d := range r.disks {

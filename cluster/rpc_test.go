@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"encoding/hex"
+	"errors"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/hashicorp/raft"
 
+	"github.com/holdfastdb/holdfast/cluster/pki"
 	"github.com/holdfastdb/holdfast/cluster/raftstore"
 	"github.com/holdfastdb/holdfast/cluster/wire/simnet"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
@@ -27,18 +29,32 @@ func TestPeerMessages_RoundTrip(t *testing.T) {
 	if back, err := decodeAsk(q.encode()); err != nil || back != q {
 		t.Errorf("%+v, %v", back, err)
 	}
-	if old, err := decodeAsk(q.encode()[:askSize]); err != nil || old.level != firstLevel || !old.wantsVote {
-		t.Errorf("of a release without levels: %+v, %v", old, err)
-	}
-	if old, err := decodeAsk(q.encode()[:askSize+2+8]); err != nil || old.store != 9 || old.term != 0 {
-		t.Errorf("of a release without terms: %+v, %v", old, err)
+	if back, err := decodeAsk(append(q.encode(), 1)); err != nil || back != q {
+		t.Errorf("with a newer release's field: %+v, %v", back, err)
 	}
 	a := askResponse{proof: proof{term: 1, index: 2, clock: -3, last: 4, cluster: 5, gap: 6}, verdict: verdictDiverged}
 	if back, err := decodeAskResponse(a.encode()); err != nil || back != a {
 		t.Errorf("%+v, %v", back, err)
 	}
-	if old, err := decodeAskResponse(a.encode()[:askResponseSize]); err != nil || old.cluster != 5 || old.gap != 0 {
-		t.Errorf("of a release without the clock's gap: %+v, %v", old, err)
+	if back, err := decodeAskResponse(append(a.encode(), 1)); err != nil || back != a {
+		t.Errorf("with a newer release's field: %+v, %v", back, err)
+	}
+}
+
+func TestPeerMessages_RejectsShortOnes(t *testing.T) {
+	var keys keyRotation
+	keys.keyring.Store(&keysInUse{keys: make([]pki.Key, 1)})
+	_, ask := decodeAsk(make([]byte, askSize-1))
+	_, response := decodeAskResponse(make([]byte, askResponseSize-1))
+	_, join := new(membership).serveJoin(t.Context(), "b", make([]byte, knownSize-1))
+	for name, err := range map[string]error{
+		"ask": ask, "response": response, "join": join,
+		"join without keys":  keys.checkKeys(nil),
+		"response to a join": new(core).saveJoin("a", make([]byte, 15)),
+	} {
+		if !errors.Is(err, errMalformed) {
+			t.Errorf("%s: %v", name, err)
+		}
 	}
 }
 

@@ -145,7 +145,7 @@ const (
 
 // ScanValues returns a page of the keys of a namespace, in the order of the blinded keys. The
 // cursor is the first four bytes of the next blinded key, because JavaScript rounds integers
-// above 2^53. Older releases return the first eight bytes.
+// above 2^53.
 func (s *Items) ScanValues(ctx context.Context, r session.ScanValues) (session.ValuesScanned, error) {
 	if err := session.ValidNamespace(r.Namespace); err != nil {
 		return session.ValuesScanned{}, err
@@ -166,9 +166,6 @@ func (s *Items) ScanValues(ctx context.Context, r session.ScanValues) (session.V
 	var sealed [][]byte
 	var last uint64 // cursor of the previous key
 	count, deleted := 0, 0
-	if r.Cursor > math.MaxUint32 {
-		r.Cursor >>= 32 // an older release has returned it
-	}
 	from := binary.BigEndian.AppendUint32(prefix[:len(prefix):len(prefix)], uint32(r.Cursor))
 	_, err = table.Walk(ctx, from, format.PrefixEnd(prefix), func(v *machine.View, key, value []byte) (bool, error) {
 		own := session.BlindedKey(key[len(prefix):])

@@ -1,7 +1,6 @@
 package items_test
 
 import (
-	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
@@ -139,26 +138,6 @@ func TestScanValues_CursorWorksOnEveryNode(t *testing.T) {
 	for _, key := range stay {
 		if !slices.Contains(seen, key) {
 			t.Errorf("%s was not listed", key)
-		}
-	}
-}
-
-func TestScanValues_AcceptsOlderCursors(t *testing.T) {
-	l := NewValueLog(t)
-	m := l.Members[0]
-	for i := range 50 {
-		m.Change(SetOp(fmt.Sprint("key", i), "", 0))
-	}
-	all := must.Get(m.ScanValues(t.Context(), session.ScanValues{Namespace: "app", Limit: 100}))(t)
-	blinder := must.Get(m.Blinder())(t)
-	for i, next := range all.Keys {
-		blinded := blinder.Blind("app", next.Key)
-		older := binary.BigEndian.Uint64(blinded[:])
-		for client, cursor := range map[string]uint64{"exact": older, "JavaScript": uint64(float64(older))} {
-			rest, err := m.ScanValues(t.Context(), session.ScanValues{Namespace: "app", Limit: 100, Cursor: cursor})
-			if WantCode(t, err, ""); !slices.Equal(rest.Keys, all.Keys[i:]) {
-				t.Errorf("%s: the scan continues with %d keys instead of %d", client, len(rest.Keys), len(all.Keys)-i)
-			}
 		}
 	}
 }
