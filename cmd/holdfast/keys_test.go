@@ -72,7 +72,7 @@ func TestKeysCreate_UsesClusterKeyAndSendsHash(t *testing.T) {
 	code, out, errs := n.run(t, "keys", "create", "--role", "operator", "--name", "ops")
 	text, _ := strings.CutSuffix(out, "\n")
 	hash := sha256.Sum256([]byte(text))
-	want := map[string]any{"name": "ops", "role": "operator", "sha256": hex.EncodeToString(hash[:]), "tenant": "", "namespaces": nil, "no_flush": false}
+	want := map[string]any{"name": "ops", "role": "operator", "sha256": hex.EncodeToString(hash[:]), "tenant": "", "namespaces": nil, "no_flush": false, "no_tenant": false}
 	if diff := cmp.Diff([]map[string]any{want, want}, n.sent); code != exitDone || !strings.HasPrefix(text, "hfo_") || diff != "" {
 		t.Errorf("%d %q %s\n%s", code, out, errs, diff)
 	}

@@ -38,15 +38,7 @@ type keyList struct {
 
 func (k *keysFlags) keysOfCluster(ctx context.Context) (list keyList, err error) {
 	err = k.Ask(ctx, http.MethodGet, keysPath, &list)
-	return list, explainMissing(err)
-}
-
-// explainMissing adds what to do if a node runs a release that does not know the keys of the cluster.
-func explainMissing(err error) error {
-	if remote.IsNotFound(err) {
-		return fmt.Errorf("%w; older releases have keys only in a file: upgrade all nodes, or add --keys-file FILE", err)
-	}
-	return err
+	return list, err
 }
 
 // isFinal reports whether a node has rejected a request, so that it was not executed, and will not be if it is repeated.
@@ -85,20 +77,17 @@ func (p *program) createInCluster(ctx context.Context, k *keysFlags, key auth.Ke
 	if err != nil {
 		return err
 	}
-	request := map[string]any{"name": k.name, "role": k.role, "sha256": hashIn(text), "tenant": k.tenant, "namespaces": key.Namespaces, "no_flush": k.noFlush}
-	if k.noTenant { // older releases reject the field, even if it's false
-		request["no_tenant"] = true
+	request := map[string]any{
+		"name": k.name, "role": k.role, "sha256": hashIn(text), "tenant": k.tenant, "no_tenant": k.noTenant,
+		"namespaces": key.Namespaces, "no_flush": k.noFlush,
 	}
 	path := keysPath
 	if len(k.sameApp) > 0 {
 		path += "?same_app_as=" + url.QueryEscape(strings.Join(k.sameApp, ","))
 	}
 	err = p.changeKeys(ctx, k, http.MethodPost, path, request)
-	if isFinal(err) && strings.Contains(err.Error(), "no_tenant") {
-		return fmt.Errorf("%w; this node's release doesn't know --no-tenant: upgrade all nodes first", err)
-	}
 	if isFinal(err) {
-		return explainMissing(err)
+		return err
 	}
 	if err != nil {
 		return fmt.Errorf("%w; if holdfast keys list shows a key %s that was created just now, revoke it, because nobody has seen it", err, k.name)

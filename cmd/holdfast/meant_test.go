@@ -8,21 +8,17 @@ import (
 
 func TestEmptyResult_SuggestsSimilarID(t *testing.T) {
 	const trail = `{"entries":[{"target":"N2","actor":{"key":"Ops","user_id":"Ada@Example.com"}}]}`
-	node := func(lists bool) http.HandlerFunc {
-		return func(w http.ResponseWriter, r *http.Request) {
-			query := r.URL.Query()
-			switch {
-			case r.URL.Path == "/api/users/" && lists:
-				responding(200, `{"users":[{"user_id":"Ada@Example.com"},{"user_id":"ADA@example.com"},{"user_id":"ada@example.community"}]}`)(w, r)
-			case r.URL.Path == "/api/tenants/" && lists:
-				responding(200, `{"tenants":["Acme"]}`)(w, r)
-			case r.URL.Path == "/api/users/", r.URL.Path == "/api/tenants/":
-				responding(404, "{}")(w, r)
-			case r.URL.Path == "/api/audit/" && query.Get("key")+query.Get("user_id")+query.Get("target") == "":
-				responding(200, trail)(w, r)
-			default:
-				responding(200, "{}")(w, r)
-			}
+	node := func(w http.ResponseWriter, r *http.Request) {
+		query := r.URL.Query()
+		switch {
+		case r.URL.Path == "/api/users/":
+			responding(200, `{"users":[{"user_id":"Ada@Example.com"},{"user_id":"ADA@example.com"},{"user_id":"ada@example.community"}]}`)(w, r)
+		case r.URL.Path == "/api/tenants/":
+			responding(200, `{"tenants":["Acme"]}`)(w, r)
+		case r.URL.Path == "/api/audit/" && query.Get("key")+query.Get("user_id")+query.Get("target") == "":
+			responding(200, trail)(w, r)
+		default:
+			responding(200, "{}")(w, r)
 		}
 	}
 	const both, other = "did you mean Ada@Example.com or ADA@example.com?", "did you mean ADA@example.com?"
@@ -46,11 +42,8 @@ func TestEmptyResult_SuggestsSimilarID(t *testing.T) {
 		{"sessions revoke-user bob", exitDone, "found no sessions of bob"},
 		{"audit --by-key bob", exitDone, "found no audit entries"},
 	} {
-		if code, _, errs := verbAgainst(t, node(true), strings.Fields(c.args)...); code != c.code || !strings.Contains(errs, c.says) {
+		if code, _, errs := verbAgainst(t, node, strings.Fields(c.args)...); code != c.code || !strings.Contains(errs, c.says) {
 			t.Errorf("%s: exit code %d: %s, want %s", c.args, code, errs, c.says)
-		}
-		if code, _, errs := verbAgainst(t, node(false), strings.Fields(c.args)...); code != exitDone && !strings.HasPrefix(c.args, "audit") {
-			t.Errorf("%s at an earlier release: exit code %d: %s", c.args, code, errs)
 		}
 	}
 }

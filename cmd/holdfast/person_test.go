@@ -95,20 +95,16 @@ func TestRevokeUser_FindsExactlyOnePerson(t *testing.T) {
 	}
 }
 
-// The balancer asks for pages of one session, and reaches an older node after some of them.
+// The balancer asks for pages of one session.
 func TestRevokeUser_SearchesOnceForAListOfAddresses(t *testing.T) {
 	n := startLoneNode(t)
 	node := httputil.NewSingleHostReverseProxy(must.Get(url.Parse(n.URL))(t))
 	for name, c := range map[string]struct {
-		newPages, passes int
-		last, says       string // the last address, and the output
-		code             int
+		last, says string // the last address, and the output
+		code       int
 	}{
-		"new nodes":           {100, 1, "c@example.com", "revoked 1 session(s)", exitDone},
-		"older nodes":         {0, 4, "c@example.com", "takes its own pass", exitDone},
-		"mixed nodes":         {1, 4, "c@example.com", "takes its own pass", exitDone},
-		"an unknown address":  {100, 1, "d@example.com", "no session has --email d@example.com", exitFailed},
-		"unknown, with older": {1, 4, "d@example.com", "no session has --email d@example.com", exitFailed},
+		"known addresses":    {"c@example.com", "revoked 1 session(s)", exitDone},
+		"an unknown address": {"d@example.com", "no session has --email d@example.com", exitFailed},
 	} {
 		for _, user := range []string{"a", "b", "c"} {
 			n.says(exitDone, []string{"sessions", "revoke-user", user})
@@ -119,10 +115,6 @@ func TestRevokeUser_SearchesOnceForAListOfAddresses(t *testing.T) {
 			switch query := r.URL.Query(); {
 			case r.URL.Path == "/api/sessions/search/":
 				searches["list"] = true
-				if c.newPages--; c.newPages < 0 {
-					http.NotFound(w, r)
-					return
-				}
 				query.Set("limit", "1")
 				r.URL.RawQuery = query.Encode()
 			case query.Has("email"):
@@ -134,7 +126,7 @@ func TestRevokeUser_SearchesOnceForAListOfAddresses(t *testing.T) {
 			node.ServeHTTP(w, r)
 		}
 		code, out, errs := verbAgainst(t, balancer, "sessions", "revoke-user", "--email", "A@example.com,b@example.com,"+c.last)
-		if want := map[int]int{exitDone: 3}[c.code]; code != c.code || logouts != want || len(searches) != c.passes || !strings.Contains(out+errs, c.says) {
+		if want := map[int]int{exitDone: 3}[c.code]; code != c.code || logouts != want || len(searches) != 1 || !strings.Contains(out+errs, c.says) {
 			t.Errorf("%s: exit code %d after %d logouts and the searches %v: %s%s", name, code, logouts, searches, out, errs)
 		}
 	}
@@ -161,23 +153,18 @@ func TestRevokeUser_SuggestsAPrefixBehindManyUsers(t *testing.T) {
 }
 
 func TestRevokeUser_RevokesNothingAfterADoubtfulSearch(t *testing.T) {
-	const ada, bob = `{"user_id":"u1","email":"ada@example.com"}`, `{"user_id":"u2","email":"bob@example.com"}`
+	const ada = `{"user_id":"u1","email":"ada@example.com"}`
 	for name, c := range map[string]struct {
 		status         int // of the last page
 		lastPage, says string
 	}{
 		"a second person on the last page": {200, `{"sessions":[{"user_id":"u3","email":"ada@example.com"}]}`, "matches 2 people"},
 		"a page fails":                     {500, `{}`, "500"},
-		"0.8.0 with a --no-tenant key":     {200, `{"sessions":[]}`, "upgrade it"},
-		"0.5.0 ignores the filter":         {200, `{"sessions":[` + bob + `]}`, "upgrade it"},
-		"0.5.0 rejects a service key":      {400, `{"detail":"a service key without Holdfast-Session needs ?user_id= or ?tenant_id=; …"}`, "upgrade it"},
 	} {
 		node := func(w http.ResponseWriter, r *http.Request) {
 			switch cursor := r.URL.Query().Get("cursor"); {
 			case r.Method != http.MethodGet:
 				t.Errorf("%s: got %s %s", name, r.Method, r.URL)
-			case r.URL.Query().Has("tenant_id"):
-				responding(403, `{"detail":"the key is limited to sessions without a tenant"}`)(w, r)
 			case cursor == "":
 				fmt.Fprintf(w, `{"sessions":[%s],"next":"empty"}`, ada)
 			case cursor == "empty":

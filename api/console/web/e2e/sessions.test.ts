@@ -109,7 +109,7 @@ inChromium('sessions on three real nodes', () => {
     const { page } = staff
     // The first page ends early, as it does after 20,000 sessions. The second waits until the test has seen the progress.
     const json = { sessions: [], next: 'ffffffff-ffff-7fff-bfff-ffffffffffff', searched_to: new Date().toISOString(), searched_share: 0.25 }
-    for (const [address, query, found] of [['name=grace', /api.*name=grace/, '0 live sessions'], ['users=grace', /search=grace/, '0 users']] as const) {
+    for (const [address, query, found] of [['name=grace', /api.*name=grace/, '0 live sessions'], ['q=grace', /search=grace/, '0 users']] as const) {
       let resume = (): void => {}
       const seen = new Promise<void>((resolve) => { resume = resolve })
       await page.route(query, (route) => (route.request().url().includes('cursor=') ? seen.then(() => route.continue()) : route.fulfill({ json })))

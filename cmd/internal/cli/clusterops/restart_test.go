@@ -25,21 +25,10 @@ func TestRestart_PreventsCommandInjection(t *testing.T) {
 	}
 }
 
-func TestRestart_DetectedOnFirstRelease(t *testing.T) {
-	at := func(clock string) clusterstatus.Member {
-		return clusterstatus.Member{ID: "n1", Healthy: true, HealthySince: clock}
-	}
-	before := at("2026-03-01T12:00:00.000Z")
-	for _, test := range []struct {
-		now  clusterstatus.Member
-		want bool
-	}{
-		{at("2026-03-01T12:00:00.003Z"), true},
-		{at("2026-03-01T12:01:00.000Z"), false},
-		{clusterstatus.Member{ID: "n1", Started: "2026-03-01T12:00:00.000Z"}, false},
-	} {
-		if got := sameProcess(before, test.now); got != test.want {
-			t.Errorf("%+v: the same process: %v", test.now, got)
+func TestSameProcess_NeedsEqualStartTimes(t *testing.T) {
+	for started, want := range map[[2]string]bool{{"a", "a"}: true, {"a", "b"}: false, {"", "a"}: false, {"", ""}: false} {
+		if got := sameProcess(clusterstatus.Member{Started: started[0]}, clusterstatus.Member{Started: started[1]}); got != want {
+			t.Errorf("%q: %v", started, got)
 		}
 	}
 }

@@ -167,7 +167,6 @@ func readings(line string) (ids []string) {
 
 // usersLike returns the users whose ids look like the given one, in a tenant or in all. The user with this id may be among them.
 func usersLike(ctx context.Context, r *remote.Remote, user, tenant string) ([]string, error) {
-	// Earlier releases ignore "whole", and find only other capitals.
 	query := url.Values{"prefix": {user}, "whole": {"true"}}
 	if tenant != "" {
 		query.Set("tenant_id", tenant)
@@ -197,7 +196,7 @@ func listUsers(ctx context.Context, r *remote.Remote, query url.Values) (ids []s
 			ID string `json:"user_id"`
 		} `json:"users"`
 	}
-	if err := askIfKnown(ctx, r, "/api/users/?"+query.Encode(), &found); err != nil {
+	if err := askForSimilar(ctx, r, "/api/users/?"+query.Encode(), &found); err != nil {
 		return nil, "", err
 	}
 	for _, u := range found.Users {
@@ -211,17 +210,13 @@ func tenantsLike(ctx context.Context, r *remote.Remote, tenant string) ([]string
 	var found struct {
 		Tenants []string `json:"tenants"`
 	}
-	err := askIfKnown(ctx, r, "/api/tenants/?"+url.Values{"like": {tenant}}.Encode(), &found)
+	err := askForSimilar(ctx, r, "/api/tenants/?"+url.Values{"like": {tenant}}.Encode(), &found)
 	return found.Tenants, err
 }
 
-// askIfKnown looks for similar ids. An earlier release may not know the path; then the response is empty.
-func askIfKnown(ctx context.Context, r *remote.Remote, path string, out any) error {
-	err := r.Ask(ctx, http.MethodGet, path, out)
-	if rejected, responded := errors.AsType[*remote.Rejection](err); responded && rejected.Status == http.StatusNotFound {
-		return nil
-	}
-	if err != nil {
+// askForSimilar looks for similar ids.
+func askForSimilar(ctx context.Context, r *remote.Remote, path string, out any) error {
+	if err := r.Ask(ctx, http.MethodGet, path, out); err != nil {
 		return fmt.Errorf("nothing was found, and the search for similar IDs failed: %w", err)
 	}
 	return nil

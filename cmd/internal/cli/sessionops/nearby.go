@@ -150,7 +150,7 @@ func (n *nearby) findAddresses(ctx context.Context, lines []string) {
 	for some := range slices.Chunk(addresses, session.MaxSearchedEmails) {
 		if n.err == nil {
 			var found []sessionView
-			found, _, n.err = searchTogether(ctx, n.r, some, "", nil)
+			found, n.err = searchTogether(ctx, n.r, some, "", nil)
 			n.addressed = append(n.addressed, found...)
 		}
 	}

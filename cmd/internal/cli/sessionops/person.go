@@ -3,12 +3,10 @@ package sessionops
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -243,32 +241,4 @@ func writePeople(w io.Writer, people []*person) {
 		}
 	}
 	output.WriteTable(w, []any{"user", "name", "email", "tenant", "apps", "sessions"}, rows)
-}
-
-func profileFilter(query url.Values) session.ProfileFilter {
-	return session.ProfileFilter{Email: query.Get("email"), Name: query.Get("name")}
-}
-
-var errOldNode = errors.New("the node can't search by email address or login name: upgrade it, or use the user ID")
-
-// checkFiltered returns an error if a page has a session that the filter doesn't select. Release 0.5.0 ignores the filter, and
-// returns everybody's sessions.
-func checkFiltered(page []json.RawMessage, filter session.ProfileFilter) error {
-	if filter.IsZero() {
-		return nil
-	}
-	sessions, err := decodeSessions(page)
-	if slices.ContainsFunc(sessions, func(s sessionView) bool { return !filter.Matches(&session.Profile{Email: s.Email, Name: s.Name}) }) {
-		return errOldNode
-	}
-	return err
-}
-
-// explainOldNode replaces the error with which release 0.5.0 rejects a service key's search.
-func explainOldNode(err error, filter session.ProfileFilter) error {
-	rejected, ok := errors.AsType[*remote.Rejection](err)
-	if ok && !filter.IsZero() && rejected.Status == http.StatusBadRequest && strings.Contains(rejected.Detail, "needs ?user_id= or") {
-		return errOldNode
-	}
-	return err
 }

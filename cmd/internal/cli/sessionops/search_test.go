@@ -18,11 +18,10 @@ func TestProgress_ReportsOnlyLongSearches(t *testing.T) {
 			p.add(&sessionPage{SearchedTo: at, SearchedShare: &share})
 		}
 		time.Sleep(progressInterval)
-		p.add(&sessionPage{}) // not a search
-		p.pass = " with a limited key"
-		p.add(&sessionPage{SearchedShare: new(0.0)})
+		p.add(&sessionPage{})                        // not a search
+		p.add(&sessionPage{SearchedShare: new(0.0)}) // with a limited key
 		back := "back to logins at " + at.Format(output.TimeFormat) + "\n"
-		want := "holdfast: still searching: 30% done, " + back + "holdfast: still searching: " + back + "holdfast: still searching with a limited key\n"
+		want := "holdfast: still searching: 30% done, " + back + "holdfast: still searching: " + back + "holdfast: still searching\n"
 		if out.String() != want {
 			t.Errorf("got %q, want %q", &out, want)
 		}

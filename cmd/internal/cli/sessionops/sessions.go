@@ -59,7 +59,7 @@ func List(ctx context.Context, r *remote.Remote, c output.Console, user, tenant 
 	if tenant != "" {
 		query.Set("tenant_id", tenant)
 	}
-	list, table := &output.ListWriter{W: c.Out}, newTable(c.Out, !profileFilter(query).IsZero())
+	list, table := &output.ListWriter{W: c.Out}, newTable(c.Out, query.Get("email")+query.Get("name") != "")
 	write := table.write
 	if r.Output == output.JSON {
 		write = list.Write
@@ -96,17 +96,13 @@ func List(ctx context.Context, r *remote.Remote, c output.Console, user, tenant 
 // number of sessions. It returns how many it has received, and says if there are more. A page may have fewer sessions than
 // were requested, or none.
 func eachPage(ctx context.Context, r *remote.Remote, c output.Console, query url.Values, limit int, progress *progress, use func([]json.RawMessage) error) (listed int, err error) {
-	filter := profileFilter(query)
-	if err := cmp.Or(noCredential("--email", filter.Email), noCredential("--name", filter.Name)); err != nil {
+	if err := cmp.Or(noCredential("--email", query.Get("email")), noCredential("--name", query.Get("name"))); err != nil {
 		return 0, err
 	}
 	for {
 		query.Set("limit", strconv.Itoa(min(limit-listed, session.MaxListLimit)))
 		var page sessionPage
 		if err := r.Ask(ctx, http.MethodGet, "/api/sessions/?"+query.Encode(), &page); err != nil {
-			return listed, explainOldNode(err, filter)
-		}
-		if err := cmp.Or(checkFiltered(page.Sessions, filter), checkComplete(ctx, r, query, &page)); err != nil {
 			return listed, err
 		}
 		if err := use(page.Sessions); err != nil {

@@ -133,19 +133,12 @@ function rejectOthers({ user, tenant }: Partial<Person>, rows: Profile[]): void 
 export async function listSessions({ user, tenant, ...filter }: Selection, options: PageOptions, signal?: AbortSignal): Promise<SessionPage> {
   const page = await call<SessionPage>('GET', '/api/sessions/', { query: { ...selector({ user, tenant }), ...filter, ...options, consistency: consistency() }, signal })
   rejectOthers({ user, tenant }, page.sessions)
-  // During an upgrade, a load balancer may pick a node of release 0.5.0, which ignores these filters and lists everybody.
-  const matches = (session: Session) => (['email', 'name'] as const).every((field) => !filter[field] || filter[field].toLowerCase() === session[field]?.toLowerCase())
-  return { ...page, sessions: page.sessions.filter(matches) }
+  return page
 }
 
 /** Finds live sessions by a part of the user's ID, email address, or name. A node reads at most 20,000 sessions for one page. */
-export async function searchSessions(search: string, cursor: string | undefined, signal?: AbortSignal): Promise<SessionPage> {
-  const page = await call<SessionPage>('GET', '/api/sessions/', { query: { search, limit: 200, cursor, consistency: consistency() }, signal })
-  if (page.searched_to) return page
-  // During an upgrade, a load balancer may pick a node that ignores the parameter and lists everybody.
-  const matches = ({ user_id, email, name }: Session) => [user_id, email, name].some((text) => text?.toLowerCase().includes(search.toLowerCase()))
-  return { ...page, sessions: page.sessions.filter(matches), searched_to: page.sessions.at(-1)?.created_at }
-}
+export const searchSessions = (search: string, cursor: string | undefined, signal?: AbortSignal): Promise<SessionPage> =>
+  call('GET', '/api/sessions/', { query: { search, limit: 200, cursor, consistency: consistency() }, signal })
 
 /** Finds the users whose IDs begin with a text, ignoring case, accents, and spaces. `whole` also finds users who have only a history. */
 export const listUsers = (prefix: string, options: PageOptions & { whole?: boolean }, signal?: AbortSignal) =>

@@ -17,7 +17,7 @@ export function Sessions({ rest }: PageProps) {
 function Search() {
   const { query } = place.value
   const selection = selectionOf(query)
-  const text = query.get('q') ?? query.get('users') // links from earlier releases have `users`
+  const text = query.get('q')
   const subject = text ?? selection.email ?? selection.name ?? selection.user ?? selection.tenant
   const { user } = selection
   // Each navigation makes a new query, so as a key, it also repeats a search whose address hasn't changed.
