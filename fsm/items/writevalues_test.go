@@ -324,3 +324,20 @@ func TestEmptyRedis_LeavesNothingWithoutFinalDeletes(t *testing.T) {
 		t.Errorf("%d items are left", n)
 	}
 }
+
+func TestChangeValues_FreedBytesHastenTheFlush(t *testing.T) {
+	for name, op := range map[string]session.ValueOp{
+		"deleted":   {Kind: session.DeleteValue, Key: "key"},
+		"shortened": SetOp("key", "", time.Hour),
+	} {
+		for size, counts := range map[int]bool{4000: false, 100_000: true} {
+			leader := NewValueLog(t).Members[0]
+			leader.Change(SetOp("key", strings.Repeat("x", size), time.Hour))
+			leader.Flush()
+			leader.Change(op)
+			if got := leader.Table.Stats().MemoryBytes; (got >= int64(size)) != counts {
+				t.Errorf("%s: a value of %d bytes counts as %d", name, size, got)
+			}
+		}
+	}
+}

@@ -62,12 +62,14 @@ func (s *stage) insert(key, value []byte) {
 
 func (s *stage) replace(key, old, value []byte) {
 	s.hashed += len(old) + len(value)
+	s.batch.Frees(len(old) - len(value))
 	s.hash += format.PairHash(key, value) - format.PairHash(key, old)
 	s.set(write{key: key, value: value})
 }
 
 func (s *stage) remove(key, old []byte) {
 	s.hashed += len(old)
+	s.batch.Frees(len(old))
 	s.hash -= format.PairHash(key, old)
 	s.set(write{key: key, deleted: true})
 }
