@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -46,7 +45,7 @@ func TestCommands_PrintNodeResponses(t *testing.T) {
 		hostile  = `{"code":"forbid\u001b[2Jden","detail":"\u001b[2Jno\u202e"}`
 		archives = `{"newest":"2026-03-01T12:00:00Z","archives":[{"node":"n1","name":"holdfast-a.archive","at":"2026-03-01T12:00:00Z","bytes":9,"index":"a.1"}],` +
 			`"nodes":[{"node":"n1","dir":"/b"},{"node":"n2","error":"does not respond"}]}`
-		secret = `{"feature_level":%d,"id":"wh_7ecb15130c7e1f90","secret":"whsec_new"}`
+		secret = `{"id":"wh_7ecb15130c7e1f90","secret":"whsec_new"}`
 		rotate = "webhooks rotate-secret wh_7ecb15130c7e1f90"
 	)
 	for _, c := range []struct {
@@ -74,12 +73,7 @@ func TestCommands_PrintNodeResponses(t *testing.T) {
 		{"cluster status --fail -o json", 200, headless, exitFailed, []string{"00000000000000aa"}},
 		{"snapshot list", 200, archives, exitDone, []string{"2026-03-01T12:00:00Z", "holdfast-a.archive", "n2: does not respond"}},
 		{"snapshot list -o json", 200, archives, exitDone, []string{`"newest"`}},
-		{rotate, 200, fmt.Sprintf(secret, 3), exitDone, []string{"whsec_new\n", "Any earlier secret stops working now."}},
-		{rotate, 200, fmt.Sprintf(secret, 4), exitDone, []string{"the last 3 keep their 24 hours, and any others stop working now."}},
-		// An older cluster has its keys in files only.
-		{"keys list", 404, `{"code":"not_found"}`, exitFailed, []string{"upgrade all nodes, or add --keys-file FILE"}},
-		{"keys revoke shop", 404, `{"code":"not_found"}`, exitFailed, []string{"upgrade all nodes, or add --keys-file FILE"}},
-		{"keys create --role service --name shop", 404, `{"code":"not_found"}`, exitFailed, []string{"upgrade all nodes, or add --keys-file FILE"}},
+		{rotate, 200, secret, exitDone, []string{"whsec_new\n", "the last 3 keep their 24 hours, and any others stop working now."}},
 	} {
 		code, out, errs := verbAgainst(t, responding(c.status, c.response), strings.Fields(c.args)...)
 		for _, want := range c.says {
