@@ -431,7 +431,11 @@ func useNamespace(_ *model, r *request, _ time.Duration) (verdict, effect) {
 }
 
 func createKey(m *model, r *request, _ time.Duration) (verdict, effect) {
-	return yes, effect{then: func(reply) { m.keys = append(m.keys, r.fresh) }}
+	result := yes
+	if r.fresh.role == noTenantService {
+		result = maybe // naming the anchor is no consent to share logins with another key of this kind
+	}
+	return result, effect{then: func(reply) { m.keys = append(m.keys, r.fresh) }}
 }
 
 func revokeKey(_ *model, r *request, _ time.Duration) (verdict, effect) {
