@@ -110,7 +110,7 @@ tags:
   - name: users
     x-displayName: Users and devices
     description: "List, update, and revoke the sessions of a user, a tenant, or everyone."
-    x-order: [listSessions, searchSessions, getSessionByID, patchSessionByID, deleteSessionByID, patchUserSessions, invalidateAllSessions, backchannelLogout, listUsers, listTenants, getStats, revokeAllSessions, eraseUser]
+    x-order: [listSessions, searchSessions, getSessionByID, patchSessionByID, deleteSessionByID, patchUserSessions, invalidateAllSessions, backchannelLogout, listUsers, listPeople, listTenants, getStats, revokeAllSessions, eraseUser]
   - name: tokens
     x-displayName: Tokens
     description: "Get short-lived JWTs and a provider's access tokens, and check session tokens in bulk."
