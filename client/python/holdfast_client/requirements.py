@@ -1,1 +1,0 @@
-../../django/django_holdfast/requirements.py

@@ -1,1 +1,0 @@
-../../django/django_holdfast/sealing.py

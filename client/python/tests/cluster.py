@@ -1,1 +1,0 @@
-../../django/tests/cluster.py
