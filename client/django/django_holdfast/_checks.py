@@ -1,4 +1,4 @@
-"""The configuration of the app ``django_holdfast``."""
+"""The system checks of the site's settings."""
 
 import ast
 import inspect
@@ -8,39 +8,20 @@ from importlib import import_module
 from textwrap import dedent
 from typing import Any, Callable, Iterator, List, Optional
 
-from django.apps import AppConfig
 from django.conf import settings
 from django.contrib.auth import get_user_model
-from django.contrib.auth.signals import user_logged_in, user_logged_out
 from django.core.cache import caches
-from django.core.checks import Error, Warning, register
+from django.core.checks import Error, Warning
 from django.core.exceptions import ImproperlyConfigured
 from django.db.models import F, Func, UniqueConstraint
 from django.utils.module_loading import import_string
 
-from .addresses import trusted_proxies
+from ._site.addresses import trusted_proxies
+from ._site.conf import get_holdfast, setting
+from ._site.users import _id_field, _require_one_table, profile_function
+from ._token_sessions.cookies import cookie_settings
 from .cache import check_engine
-from .conf import get_holdfast, setting
-from .cookies import cookie_settings
-from .sessions import SessionStore, allow_new_login, note_login
-from .users import _id_field, _require_one_table, profile_function
-
-
-class HoldfastConfig(AppConfig):
-    """Registers a check of the settings, and the receivers for logins and changed users, when the app is loaded."""
-
-    name = "django_holdfast"
-    verbose_name = "Holdfast"
-
-    def ready(self):
-        from .lockout import watch_users  # imports models
-        from .services import follow_logout
-
-        watch_users()
-        register(check_settings)
-        user_logged_in.connect(note_login)
-        user_logged_in.connect(allow_new_login)
-        user_logged_out.connect(follow_logout)
+from .sessions import SessionStore
 
 
 def check_settings(**_):

@@ -10,7 +10,7 @@ from django.db.models import EmailField
 from django.http import HttpRequest, HttpResponseRedirect
 from django.template.response import TemplateResponse
 
-from . import users
+from ._site import users
 from .client import HoldfastError
 from .models import UserSession
 from .services import SessionService

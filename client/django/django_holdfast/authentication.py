@@ -4,11 +4,12 @@ import logging
 
 from rest_framework import authentication, exceptions
 
-from . import browser, origins
-from ._state import state_of
+from ._site import guards
+from ._site.conf import setting
+from ._token_sessions import browser, origins
+from ._token_sessions.state import state_of
 from .client import HoldfastError
 from .client.errors import is_outage
-from .conf import setting
 from .services import SessionService
 
 logger = logging.getLogger("django_holdfast")
@@ -63,7 +64,7 @@ class SessionAuthentication(authentication.SessionAuthentication):
         try:
             if hasattr(request._request, "user_session"):
                 return browser.session_of(request)
-            state_of(request).has_used_token = True
+            guards.note_token(request)
             return SessionService.validate_session(token, request=request) if token else None
         except HoldfastError as error:
             if not is_outage(error):

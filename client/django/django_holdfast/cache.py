@@ -22,10 +22,10 @@ from django.core.management.base import SystemCheckError
 from django.utils.module_loading import import_string
 
 from . import _patterns
+from ._site.conf import get_holdfast, setting
 from .client import HoldfastError, Item, Items, VersionConflictError
 from .client.bulk import Bulk
 from .client.items import LONGEST, whole
-from .conf import get_holdfast, setting
 from .locks import Lock
 
 OWNER = "cache"  # the owner of all cached values, so that clear() can delete them atomically

@@ -20,8 +20,10 @@ from typing import Any, Callable, Optional
 from django.http import HttpRequest, HttpResponse
 from django.utils.functional import SimpleLazyObject, empty
 
-from . import browser, users
-from .requirements import Duration, Requirement, fresh, level, respond
+from ._site import users
+from ._token_sessions import browser
+from ._token_sessions.responses import respond
+from .client.browser.requirements import Duration, Requirement, fresh, level
 
 try:
     from asgiref.sync import iscoroutinefunction

@@ -8,8 +8,10 @@ from typing import Any, List
 from django.contrib import auth
 from django.http import HttpRequest
 
-from . import browser, sessions, stepup
-from .apierrors import api_error
+from . import sessions
+from ._site.apierrors import api_error
+from ._site.requests import plain
+from ._token_sessions import browser, stepup
 from .client import SessionInvalidError
 from .models import UserSession
 from .services import SessionService
@@ -40,7 +42,7 @@ def log_out_device(request: HttpRequest, session_id: str) -> bool:
         return True
     stepup.reject_impersonation(own)
     if device.is_current:
-        auth.logout(browser.plain(request))
+        auth.logout(plain(request))
     else:
         SessionService.invalidate_session(device)
     return True

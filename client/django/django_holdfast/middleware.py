@@ -17,15 +17,17 @@ from django.dispatch import receiver
 from django.http import HttpRequest, HttpResponse
 from django.utils.cache import patch_vary_headers
 
-from . import _owner, _responses, browser, ending
-from ._state import state_of
+from ._site import guards
+from ._site.conf import setting
+from ._site.requests import authorization
+from ._token_sessions import browser, owner, responses
+from ._token_sessions.state import state_of
 from .client import HoldfastError, ImpersonatedError, SessionInvalidError, reports
+from .client.browser.requirements import IMPERSONATED, Refusal
 from .client.errors import is_outage, is_rejection
-from .conf import setting
 from .models import UserSession
-from .requirements import IMPERSONATED, Refusal, respond
 from .services import SessionService
-from .sessions import SessionStore
+from .sessions import SessionStore, ending
 
 try:
     from asgiref.sync import iscoroutinefunction
@@ -118,22 +120,22 @@ class SessionMiddleware(middleware.SessionMiddleware):
         super().process_request(request)
         ending.begin_request()
         names = settings.SESSION_COOKIE_NAME, setting("IMPORTED_COOKIE")
-        in_header = browser._authorization(request).rpartition(" ")[2]
+        in_header = authorization(request).rpartition(" ")[2]
         reports.other_secrets.set((in_header, *(request.COOKIES.get(name, "") for name in names)))
         state_of(request).arrived = time.monotonic()
         request.session.may_fail_to_save = True
         if isinstance(request.session, SessionStore):
             request.session._request = request
-        _owner.watch(request)
+        owner.watch(request)
 
     def process_view(self, request: HttpRequest, view: Callable[..., Any], *_: Any) -> None:
         state = state_of(request)
         state.survives_logout = False  # the view's logout() also ends a middleware's new session
         # An asynchronous view cannot wait for the cluster when it reads request.user_session, so read the session now.
         if iscoroutinefunction(view) and "user_session" not in vars(request):
-            was_used = state.has_used_token
+            was_used = guards.has_used_token(request)
             state.found = _find_ahead(request)
-            state.has_used_token = was_used  # the view may be public
+            guards.note_token(request, was_used)  # the view may be public
 
     def process_exception(self, request, exception):
         if is_outage(exception):
@@ -143,11 +145,11 @@ class SessionMiddleware(middleware.SessionMiddleware):
             response["WWW-Authenticate"] = "Session"
             return response
         if isinstance(exception, ImpersonatedError):
-            return respond(IMPERSONATED)
-        if isinstance(exception, HoldfastError) and refused(exception):
+            return responses.respond(IMPERSONATED)
+        if isinstance(exception, HoldfastError) and is_rejection(exception):
             logger.warning("the session store rejected a call: %s", exception)
             status, code, detail = exception.status, exception.code, exception.detail
-            return respond(Refusal({"code": code, "title": HTTPStatus(status).phrase, "status": status, "detail": detail}))
+            return responses.respond(Refusal({"code": code, "title": HTTPStatus(status).phrase, "status": status, "detail": detail}))
 
     def process_response(self, request, response):
         # With SESSION_SAVE_EVERY_REQUEST, Django also saves unchanged sessions, to extend them. If this fails because
@@ -156,7 +158,7 @@ class SessionMiddleware(middleware.SessionMiddleware):
         was_used = getattr(getattr(request, "session", None), "accessed", False)  # the save sets it too
         state_of(request).is_saving = True
         if response.status_code < 500:
-            _owner.note(request)
+            owner.note(request)
         try:
             outage = state_of(request).outage
             response = unavailable(outage) if outage else super().process_response(request, response)
@@ -176,18 +178,13 @@ class SessionMiddleware(middleware.SessionMiddleware):
                 response = response_for_exception(request, error)
         if was_used:
             patch_vary_headers(response, ("Cookie",))  # newer releases of Django skip this if the save fails
-        _responses.finish(request, response)
+        responses.finish(request, response)
         return response
 
 
 def _may_have_changed(session: Any) -> bool:
     """Reports whether a failed save may lose data. Other engines can't tell whether a nested value has changed."""
     return session.modified or getattr(session, "_has_changed", True)
-
-
-def refused(error: HoldfastError) -> bool:
-    """Reports whether a node has refused a call because of its content."""
-    return is_rejection(error)
 
 
 def unavailable(error):

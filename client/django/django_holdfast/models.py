@@ -11,8 +11,7 @@ from django.db import models
 from django.utils.dateparse import parse_datetime
 from django.utils.functional import cached_property
 
-from . import users
-
+from ._site import users
 
 CLOCK_TOLERANCE = timedelta(minutes=1)  # how far the clocks of the cluster and of an identity provider may differ
 

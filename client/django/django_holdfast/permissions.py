@@ -11,8 +11,8 @@ from rest_framework.exceptions import PermissionDenied
 from rest_framework.permissions import BasePermission
 from rest_framework.request import Request
 
+from .client.browser.requirements import Duration, Refusal, Requirement, fresh, level
 from .models import UserSession
-from .requirements import Duration, Refusal, Requirement, fresh, level
 
 
 class Refused(PermissionDenied):

@@ -22,8 +22,8 @@ from asgiref.sync import sync_to_async
 from django.contrib.sessions.backends.base import CreateError, SessionBase, UpdateError
 from django.utils import timezone
 
+from ._site.conf import get_holdfast, setting
 from .client.process import process_lock
-from .conf import get_holdfast, setting
 
 REST = 5  # seconds without calls to the second engine after it has failed
 REPORT = 10  # seconds between two reports of a process to the cluster

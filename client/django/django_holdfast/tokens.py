@@ -23,14 +23,14 @@ from django.core.exceptions import ImproperlyConfigured
 from django.core.signals import setting_changed
 from django.http import HttpRequest, HttpResponse
 
-from ._state import state_of
-from .browser import _authorization
+from ._site import guards
+from ._site.conf import setting
+from ._site.requests import authorization
 from .client import HoldfastError, UnavailableError
 from .client.errors import refusal
 from .client.holdfast import connect
-from .client.transport import Request
 from .client.process import process_lock
-from .conf import setting
+from .client.transport import Request
 
 TYPE = "holdfast+jwt"  # the header typ of short tokens; no other JWT has it
 TOLERANCE = 10  # seconds by which the clocks of this machine and of a node may differ
@@ -190,8 +190,8 @@ setting_changed.connect(_forget)
 
 def bearer(request: HttpRequest) -> str:
     """Returns the token in the header ``Authorization: Bearer …``, or ""."""
-    state_of(request).has_used_token = True  # for the page cache: see ``guards``
-    scheme, _, token = _authorization(request).partition(" ")
+    guards.note_token(request)
+    scheme, _, token = authorization(request).partition(" ")
     return token.strip() if scheme.lower() == "bearer" else ""
 
 

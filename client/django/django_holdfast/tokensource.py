@@ -13,12 +13,12 @@ import json
 from time import monotonic
 from typing import Dict, Iterable, NamedTuple, Optional, Tuple
 
+from ._site.conf import get_holdfast
+from ._token_sessions.operations import duration, whose
 from .client import HoldfastError, SessionInvalidError
+from .client.browser.requirements import Duration
 from .client.process import process_lock
-from .conf import get_holdfast
 from .models import AnySession, UserSession
-from .requirements import Duration
-from .services import duration, whose
 
 MOST_TOKENS = 10_000
 RENEWAL_TIMEOUT = 2  # seconds for a renewal while the previous token is still valid

@@ -28,7 +28,7 @@ from django.utils.dateparse import parse_datetime
 from django.views.decorators.csrf import csrf_exempt
 from django.views.decorators.http import require_POST
 
-from .conf import setting
+from ._site.conf import setting
 
 TOLERANCE = 300  # maximum age of a signature in seconds
 

@@ -6,7 +6,7 @@ import json
 
 from django.test import RequestFactory, SimpleTestCase, override_settings
 
-from django_holdfast.browser import client_address
+from django_holdfast._site.addresses import address_of
 
 from .cluster import ROOT
 
@@ -18,20 +18,20 @@ class AddressTests(SimpleTestCase):
         with override_settings(HOLDFAST={"TRUSTED_PROXIES": TABLE["proxies"]}):
             for case in TABLE["addresses"]:
                 with self.subTest(case["name"]):
-                    self.assertEqual(client_address(self.request(case)), case["client"])
+                    self.assertEqual(address_of(self.request(case)), case["client"])
 
     def test_without_trusted_proxies_it_is_that_of_the_connection(self):
         with override_settings(HOLDFAST={}):
             for case in TABLE["addresses"]:
                 with self.subTest(case["name"]):
                     expected = case["connection"].replace("::ffff:", "")
-                    self.assertEqual(client_address(self.request(case)), expected)
+                    self.assertEqual(address_of(self.request(case)), expected)
 
     def test_proxies_may_be_single_addresses_and_a_text(self):
         for proxies in (["192.0.2.1"], ["::ffff:192.0.2.1"], "2001:db8::/32, 192.0.2.0/24"):
             with self.subTest(proxies), override_settings(HOLDFAST={"TRUSTED_PROXIES": proxies}):
                 request = RequestFactory().get("/", REMOTE_ADDR="192.0.2.1", HTTP_X_FORWARDED_FOR="198.51.100.1")
-                self.assertEqual(client_address(request), "198.51.100.1")
+                self.assertEqual(address_of(request), "198.51.100.1")
 
     @staticmethod
     def request(case):

@@ -11,7 +11,7 @@ from django.contrib.auth.models import Permission
 from django.core.management import call_command
 from django.test import SimpleTestCase, TestCase, override_settings
 
-from django_holdfast.apps import check_settings
+from django_holdfast._checks import check_settings
 from django_holdfast.client import UnavailableError
 from django_holdfast.services import SessionService
 

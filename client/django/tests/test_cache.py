@@ -18,7 +18,7 @@ from django.test import SimpleTestCase, override_settings
 
 from django_holdfast.client import HoldfastError, Items, UnavailableError
 from django_holdfast.client.node import Answer
-from django_holdfast.conf import get_holdfast
+from django_holdfast._site.conf import get_holdfast
 from django_holdfast.locks import LockError
 
 from .runner import ClusterRunner

@@ -14,7 +14,7 @@ from django.core.exceptions import ImproperlyConfigured
 from django.http import HttpRequest
 from django.test import SimpleTestCase, override_settings
 from django_holdfast import middleware
-from django_holdfast.apps import check_settings
+from django_holdfast._checks import check_settings
 from django_holdfast.cache import HoldfastCache
 from django_holdfast.services import SessionService
 from django_holdfast.sessions import SessionStore

@@ -7,9 +7,9 @@ from django.core.exceptions import ImproperlyConfigured
 from django.test import RequestFactory, TestCase, override_settings
 from rest_framework.test import APIClient
 
-from django_holdfast.apps import check_settings
+from django_holdfast._checks import check_settings
 from django_holdfast.client import creating
-from django_holdfast.cookies import cookie_settings, tokens
+from django_holdfast._token_sessions.cookies import cookie_settings, tokens
 from django_holdfast.services import SessionService
 
 from .runner import new_user

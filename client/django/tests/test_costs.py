@@ -8,7 +8,7 @@ from unittest import mock
 from django.db import connection, transaction
 from django.test import Client, TransactionTestCase
 from django.test.utils import CaptureQueriesContext
-from django_holdfast.conf import get_holdfast
+from django_holdfast._site.conf import get_holdfast
 from django_holdfast.services import SessionService
 
 from .runner import new_user
@@ -40,7 +40,7 @@ def cost(client: Client, path: str, in_transaction: bool) -> tuple[int, int]:
     return call.call_count, len(queries)
 
 
-@mock.patch("django_holdfast.passwords.time", mock.Mock(monotonic=lambda: 0))
+@mock.patch("django_holdfast._token_sessions.passwords.time", mock.Mock(monotonic=lambda: 0))
 class CostTests(TransactionTestCase):
     def test_ordinary_requests(self) -> None:
         ada = new_user("ada")

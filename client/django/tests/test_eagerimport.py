@@ -17,9 +17,11 @@ from django.db import connection, models
 from django.test import override_settings
 from django.test.utils import isolate_apps
 from django.utils import timezone
-from django_holdfast import _importlock, eagerimport, imported, importing
+from django_holdfast._migration import eager, importing
+from django_holdfast._migration import lock as import_lock
+from django_holdfast._site.conf import get_holdfast
+from django_holdfast._token_sessions import imported
 from django_holdfast.client import HoldfastError, Items, UnavailableError
-from django_holdfast.conf import get_holdfast
 from django_holdfast.locks import Lock
 from django_holdfast.services import SessionService
 
@@ -117,7 +119,7 @@ class EagerImportTests(ImportTests):
         people = create_table("people", id=models.UUIDField(primary_key=True), is_active=models.BooleanField())
         user = people.objects.create(id=uuid4(), is_active=True)
         row = old_table("other", models.UUIDField, models.IntegerField).objects.create(user_id=user.pk, tenant_id=7)
-        with mock.patch("django_holdfast.oldtable.get_user_model", return_value=people):
+        with mock.patch("django_holdfast._migration.oldtable.get_user_model", return_value=people):
             run("user_sessions", table="other")
         session = validate(str(row.pk))
         self.assertEqual((session.user_id, session.tenant_id), (str(user.pk), "7"))
@@ -198,13 +200,13 @@ class EagerImportTests(ImportTests):
         self.interrupt(after=0)
         self.interrupt(after=0)
         revoke_elsewhere(bob)
-        with mock.patch.object(eagerimport, "seconds_until", return_value=3600):
+        with mock.patch.object(eager, "seconds_until", return_value=3600):
             self.assertIn("1 new, 0 were there, 1 ended", run("user_sessions"))
         self.assertEqual((bool(validate(kept)), validate(revoked), self.live()), (True, None, 1))
 
     def test_interruption_while_replacing_a_session(self) -> None:
         token = self.login()
-        for owner, step, logs_out in (SessionService, "invalidate_session", True), (eagerimport, "_create", False):
+        for owner, step, logs_out in (SessionService, "invalidate_session", True), (eager, "_create", False):
             with self.subTest(step), configured(NAMESPACE=f"replacing-{step}"):
                 self.interrupt(after=0)
                 with mock.patch.object(owner, step, side_effect=KeyboardInterrupt):
@@ -261,7 +263,7 @@ class EagerImportTests(ImportTests):
                 with self.assertRaisesRegex(CommandError, "Another import is running"):
                     run("user_sessions", *flags)
             self.assertIn("Nothing was written", run("user_sessions", dry_run=True))
-            self.assertLessEqual(imported.imports().get(_importlock.KEY).ttl, 60)
+            self.assertLessEqual(imported.imports().get(import_lock.KEY).ttl, 60)
             return {"overlapped": True}
 
         token = self.login()
@@ -269,40 +271,40 @@ class EagerImportTests(ImportTests):
             run("user_sessions", data=f"{__name__}.profile")
         self.assertEqual((validate(token).data["overlapped"], self.live()), (True, 1))
 
-    @mock.patch.object(_importlock, "RENEWAL_SECONDS", 0)
+    @mock.patch.object(import_lock, "RENEWAL_SECONDS", 0)
     def test_an_import_stops_once_another_has_its_lock(self) -> None:
         for _ in range(3):
             self.login()
-        for owner, step in (eagerimport, "_create"), (SessionService, "invalidate_session"):
+        for owner, step in (eager, "_create"), (SessionService, "invalidate_session"):
 
             def take_over(*arguments: Any, real: Any = getattr(owner, step)) -> Any:  # noqa: B008
-                imported.imports().put(_importlock.KEY, b"another", 600)
+                imported.imports().put(import_lock.KEY, b"another", 600)
                 return real(*arguments)
 
             stops = self.assertRaisesRegex(CommandError, "lost its lock")
             with mock.patch.object(owner, step, side_effect=take_over) as write, stops:
                 run("user_sessions", again=True, connections=1)
-            self.assertEqual((write.call_count, imported.imports().get(_importlock.KEY).value), (1, b"another"))
-            imported.imports().delete(_importlock.KEY)
+            self.assertEqual((write.call_count, imported.imports().get(import_lock.KEY).value), (1, b"another"))
+            imported.imports().delete(import_lock.KEY)
             run("user_sessions")
             self.assertEqual(self.live(), 3)
 
-    @mock.patch.object(_importlock, "EXPIRY_SECONDS", 1)
+    @mock.patch.object(import_lock, "EXPIRY_SECONDS", 1)
     def test_the_lock_is_renewed_during_a_step_without_writes(self) -> None:
         renewed = threading.Event()
-        with mock.patch.object(Lock, "reacquire", side_effect=renewed.set), _importlock.import_lock():
+        with mock.patch.object(Lock, "reacquire", side_effect=renewed.set), import_lock.import_lock():
             self.assertTrue(renewed.wait(60))
 
-    @mock.patch.object(_importlock, "RENEWAL_SECONDS", 0)
-    @mock.patch.object(_importlock, "EXPIRY_SECONDS", 3600)
+    @mock.patch.object(import_lock, "RENEWAL_SECONDS", 0)
+    @mock.patch.object(import_lock, "EXPIRY_SECONDS", 3600)
     def test_writers_share_one_failed_renewal(self) -> None:
         outage = mock.patch.object(Lock, "reacquire", side_effect=UnavailableError("timeout"))
-        with outage as reacquire, _importlock.import_lock() as renew:
+        with outage as reacquire, import_lock.import_lock() as renew:
             for _ in range(3):
                 self.assertRaises(UnavailableError, renew)
         self.assertEqual(reacquire.call_count, 1)
 
-    @mock.patch.object(_importlock, "RENEWAL_SECONDS", 0)
+    @mock.patch.object(import_lock, "RENEWAL_SECONDS", 0)
     def test_a_lost_response_in_the_background_keeps_the_lock(self) -> None:
         lost, write = threading.Event(), get_holdfast().write
 
@@ -313,10 +315,10 @@ class EagerImportTests(ImportTests):
             lost.set()
             raise UnavailableError("timeout")
 
-        with mock.patch.object(get_holdfast(), "write", lose), _importlock.import_lock() as renew:
+        with mock.patch.object(get_holdfast(), "write", lose), import_lock.import_lock() as renew:
             self.assertTrue(lost.wait(60))
             renew()
-        self.assertIsNone(imported.imports().get(_importlock.KEY))
+        self.assertIsNone(imported.imports().get(import_lock.KEY))
 
     def test_a_tenant_key_learns_all_missing_namespaces_first(self) -> None:
         self.login()
@@ -400,12 +402,12 @@ class OwnClusterTests(ImportTests):
             self.addCleanup(cluster.stop)
             leader = cluster.leader()
 
-            def create(*arguments: Any, real: Any = eagerimport._create, leader: Any = leader) -> Any:
+            def create(*arguments: Any, real: Any = eager._create, leader: Any = leader) -> Any:
                 session = real(*arguments)
                 leader.end(signal.SIGKILL)
                 return session
 
             with self.subTest(action), configured(ADDRESSES=cluster.addresses, KEY=cluster.key, TIMEOUT=60):
-                with mock.patch.object(eagerimport, "_create", create):
+                with mock.patch.object(eager, "_create", create):
                     self.assertIn(message, run("user_sessions", connections=2))
                 self.assertEqual(len(list(filter(validate, tokens))), 3)

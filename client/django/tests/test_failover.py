@@ -14,7 +14,7 @@ from django.test import SimpleTestCase
 
 from django_holdfast.client import Holdfast, UnavailableError, node
 from django_holdfast.client.bulk import Bulk
-from django_holdfast.conf import get_holdfast
+from django_holdfast._site.conf import get_holdfast
 from django_holdfast.services import SessionService
 from django_holdfast.sessions import SessionStore
 

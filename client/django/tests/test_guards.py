@@ -21,9 +21,9 @@ from django.urls import path
 from django.utils.decorators import method_decorator
 from django.views.decorators.cache import cache_page
 from django.views.decorators.vary import vary_on_cookie, vary_on_headers
-from django_holdfast import guards
+from django_holdfast._site import guards
+from django_holdfast._site.conf import get_holdfast
 from django_holdfast.authentication import SessionAuthentication
-from django_holdfast.conf import get_holdfast
 from django_holdfast.services import SessionService
 from rest_framework.response import Response
 from rest_framework.views import APIView

@@ -12,8 +12,8 @@ from django.core.management import call_command
 from django.db.models import Q, UniqueConstraint
 from django.db.models.functions import Lower
 from django.test import Client, RequestFactory, TestCase, override_settings
-from django_holdfast import passwords
-from django_holdfast.apps import check_settings
+from django_holdfast._checks import check_settings
+from django_holdfast._token_sessions import passwords
 from django_holdfast.services import SessionService
 from django_holdfast.sessions import get_items
 

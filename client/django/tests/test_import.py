@@ -17,15 +17,16 @@ from django.db import connection
 from django.test import TestCase, override_settings
 from django.utils import timezone
 
-from django_holdfast import imported, importing
+from django_holdfast._token_sessions import imported
+from django_holdfast._migration import importing
 from django_holdfast.client import HoldfastError, UnavailableError
 from django_holdfast.client.bulk import Bulk
 from django_holdfast.client.items import Items
-from django_holdfast.conf import get_holdfast
-from django_holdfast.imported import imports
+from django_holdfast._site.conf import get_holdfast
+from django_holdfast._token_sessions.imported import imports
 from django_holdfast.services import SessionService
 from django_holdfast.sessions import SessionStore, get_items, hashed
-from django_holdfast.underway import Underway
+from django_holdfast._migration.underway import Underway
 
 from .runner import ClusterRunner, new_user
 

@@ -20,7 +20,7 @@ from django.test import Client, RequestFactory, TestCase, override_settings
 
 from django_holdfast import sessions
 from django_holdfast.client import Items
-from django_holdfast.conf import get_holdfast
+from django_holdfast._site.conf import get_holdfast
 from django_holdfast.middleware import SessionMiddleware
 from django_holdfast.services import SessionService
 

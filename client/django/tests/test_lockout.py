@@ -18,9 +18,9 @@ from django.db import IntegrityError, transaction
 from django.db.models.signals import post_save, pre_delete, pre_save
 from django.http import HttpResponse
 from django.test import RequestFactory, TransactionTestCase
-from django_holdfast import imported, lockout
+from django_holdfast._site.conf import get_holdfast
+from django_holdfast._token_sessions import imported, lockout, operations
 from django_holdfast.client import UnavailableError
-from django_holdfast.conf import get_holdfast
 from django_holdfast.middleware import SessionMiddleware
 from django_holdfast.services import SessionService
 from django_holdfast.sessions import SessionStore
@@ -328,7 +328,7 @@ class LockoutTests(SharedTestCase):
 
     def test_the_old_ids_sessions_end_even_if_listing_them_fails(self) -> None:
         user, session = new_user("unlisted"), frontend_login("unlisted")
-        failure = mock.patch("django_holdfast.services.list_sessions", side_effect=UnavailableError("overloaded"))
+        failure = mock.patch.object(operations, "list_sessions", side_effect=UnavailableError("overloaded"))
         with configured(USER_ID_FIELD="username"), failure, self.committed():
             user.username = "another"
             user.save()
@@ -348,8 +348,8 @@ class LockoutTests(SharedTestCase):
         session = SessionService.create_session(self.ada)
         User.objects.update(is_active=False)
         for name, result in (
-            ("users.find", {"return_value": None}),
-            ("services.end", {"side_effect": UnavailableError("unavailable")}),
+            ("_site.users.find", {"return_value": None}),
+            ("_token_sessions.operations.end", {"side_effect": UnavailableError("unavailable")}),
         ):
             with self.subTest(name), mock.patch(f"django_holdfast.{name}", **result):
                 self.assertIsNone(SessionService.validate_session(session.token))

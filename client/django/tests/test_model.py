@@ -27,9 +27,9 @@ from django.db import connection
 from django.http import HttpResponse
 from django.test import AsyncClient, Client, TransactionTestCase, override_settings, tag
 from django.utils.http import urlencode
-from django_holdfast._owner import OWNER
+from django_holdfast._site.conf import get_holdfast
+from django_holdfast._token_sessions.owner import OWNER
 from django_holdfast.client import SessionLimitError, UnavailableError
-from django_holdfast.conf import get_holdfast
 from django_holdfast.services import SessionService
 from django_holdfast.sessions import hashed
 
@@ -443,7 +443,7 @@ def play(seed: int) -> None:
 @tag("current")
 @override_settings(ROOT_URLCONF="tests.steps")
 @mock.patch("django_holdfast.sessions.LATE", -60)  # as if a browser's requests were more than five seconds apart
-@mock.patch("django_holdfast.client.repeated.LATE", -60)
+@mock.patch("django_holdfast.client.browser.repeated.LATE", -60)
 class ModelTests(TransactionTestCase):
     def test_random_requests(self) -> None:
         cluster = Cluster("--max-sessions-per-user", "7", "--max-sessions-action", "reject", size=1)

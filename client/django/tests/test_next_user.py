@@ -13,6 +13,7 @@ from django.contrib.auth import logout
 from django.contrib.sessions.backends.base import SessionBase
 from django.http import HttpRequest, HttpResponse
 from django.test import RequestFactory, TestCase, override_settings
+from django_holdfast._token_sessions import operations
 from django_holdfast.client import UnavailableError
 from django_holdfast.middleware import SessionMiddleware
 from django_holdfast.services import SessionService
@@ -96,7 +97,7 @@ class OwnerTests(TestCase):
         self.cookies = {}
         self.send(write)
         self.cookies["holdfast"] = self.token
-        with mock.patch("django_holdfast.services.read", side_effect=UnavailableError("unreachable")):
+        with mock.patch.object(operations, "read", side_effect=UnavailableError("unreachable")):
             self.assertTrue(self.send(read))
         self.assertTrue(self.send(read))
         self.cookies["holdfast"] = ""
@@ -107,7 +108,7 @@ class OwnerTests(TestCase):
             for _ in range(2):
                 self.assertRaises(UnavailableError, read, request)
 
-        with mock.patch("django_holdfast.services.read", side_effect=UnavailableError("unreachable")) as call:
+        with mock.patch.object(operations, "read", side_effect=UnavailableError("unreachable")) as call:
             self.send(read_twice)
         self.assertEqual(call.call_count, 1)
 

@@ -8,7 +8,7 @@ from django.test import SimpleTestCase
 
 from django_holdfast.client import Holdfast
 from django_holdfast.client.transport import Transport
-from django_holdfast.conf import get_holdfast
+from django_holdfast._site.conf import get_holdfast
 
 from .cluster import ROOT
 

@@ -13,7 +13,8 @@ from django.test import SimpleTestCase
 from django_holdfast.client import Holdfast, SessionInvalidError, authorities
 from django_holdfast.client.node import Node, parse_address
 from django_holdfast.client.pasted import pasted_addresses, pasted_id
-from django_holdfast.services import SessionService, whose
+from django_holdfast.services import SessionService
+from django_holdfast._token_sessions.operations import whose
 
 from .cluster import ROOT
 

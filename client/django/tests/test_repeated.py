@@ -6,10 +6,11 @@ from unittest import mock
 from django.http import HttpRequest, HttpResponse
 from django.test import RequestFactory, SimpleTestCase, TestCase, override_settings
 
-from django_holdfast import repeated
+from django_holdfast._token_sessions import repeated
 from django_holdfast.client import HoldfastError, UnavailableError
 from django_holdfast.middleware import SessionMiddleware
-from django_holdfast.sealing import hkdf, seal, unseal
+from django_holdfast.client.browser.sealing import hkdf, seal, unseal
+from django_holdfast.client.browser.repeated import MAX_WAIT
 from django_holdfast.services import SessionService
 
 from .runner import new_user
@@ -61,17 +62,17 @@ class RepeatedLoginTests(TestCase):
         self.assert_one_session_with_the_cart(self.ada, answer.cookies["holdfast"].value)
 
     def test_a_login_whose_first_request_has_died_waits_no_longer_than_it_may(self) -> None:
-        with mock.patch("django_holdfast.client.repeated._claim", return_value=False), mock.patch.object(
+        with mock.patch("django_holdfast.client.browser.repeated._claim", return_value=False), mock.patch.object(
             repeated.Items, "get", return_value=mock.Mock(value=b"")
-        ), mock.patch("django_holdfast.client.repeated.time") as clock:
-            clock.monotonic.side_effect = [0.0, 0.0, repeated.MAX_WAIT]
+        ), mock.patch("django_holdfast.client.browser.repeated.time") as clock:
+            clock.monotonic.side_effect = [0.0, 0.0, MAX_WAIT]
             token = log_in(self.guest, "of no table")
         self.assert_one_session_with_the_cart("of no table", token)
         SessionService.invalidate_all_sessions("of no table")
 
     def test_trouble_with_the_item_does_not_cost_the_login_unless_no_node_answers(self) -> None:
         with mock.patch.object(repeated.Items, "put", side_effect=HoldfastError("forbidden", "no items")), mock.patch(
-            "django_holdfast.passwords.remember"
+            "django_holdfast._token_sessions.passwords.remember"
         ):
             self.assert_one_session_with_the_cart(self.ada, log_in(self.guest, self.ada))
         with mock.patch.object(repeated.Items, "put", side_effect=UnavailableError("no_leader")):

@@ -19,10 +19,10 @@ from rest_framework.views import APIView
 
 from django_holdfast import decorators, permissions
 from django_holdfast.models import UserSession
-from django_holdfast.services import duration
+from django_holdfast._token_sessions.operations import duration
 from django_holdfast.client import HoldfastError, UnavailableError
 from django_holdfast.middleware import SessionMiddleware
-from django_holdfast.requirements import parse_duration
+from django_holdfast.client.browser.requirements import parse_duration
 
 from .cluster import ROOT
 

@@ -20,15 +20,15 @@ from django.utils.functional import SimpleLazyObject
 from rest_framework.serializers import ModelSerializer
 from rest_framework.test import APIClient
 
-from django_holdfast import passwords
+from django_holdfast._token_sessions import passwords
 from django_holdfast.client import HoldfastError, SessionInvalidError, UnavailableError, VersionConflictError
 from django_holdfast.client.node import Answer
-from django_holdfast.conf import get_holdfast
+from django_holdfast._site.conf import get_holdfast
 from django_holdfast.middleware import SessionMiddleware
 from django_holdfast.models import UserSession
 from django_holdfast.services import SessionService
 from django_holdfast.sessions import SessionStore
-from django_holdfast.stepup import just_now
+from django_holdfast._token_sessions.operations import just_now
 
 from .runner import ClusterRunner, new_user
 from .test_shared import configured, cookies_set, frontend_login, is_live
@@ -278,7 +278,7 @@ class UserQueryTests(TransactionTestCase):
         ada = new_user("ada")
         own, frontends = SessionService.create_session(ada), frontend_login(ada.pk)
         for table in ("auth_user", '"other_schema"."auth_user"'):
-            with mock.patch("django_holdfast.users.find", side_effect=OperationalError("auth_user is locked")):
+            with mock.patch("django_holdfast._site.users.find", side_effect=OperationalError("auth_user is locked")):
                 with mock.patch.object(ada._meta, "db_table", table), self.assertRaises(OperationalError):
                     SessionService.validate_session(frontends.token)
         with transaction.atomic(), connection.cursor() as cursor:
@@ -593,7 +593,7 @@ class RestTests(TestCase):
             with self.subTest(is_shared=is_shared), configured(SHARED_SESSIONS=is_shared):
                 self.client.force_login(self.ada)
                 self.client.cookies["holdfast"] = frontend_login(self.ada.pk).token
-                with mock.patch("django_holdfast.services.read", side_effect=UnavailableError("unreachable")):
+                with mock.patch("django_holdfast._token_sessions.operations.read", side_effect=UnavailableError("unreachable")):
                     with mock.patch("django_holdfast.middleware.logger"):
                         self.assertEqual(self.client.post("/logout/").status_code, status)
                 self.assertContains(self.client.get("/"), "nobody")

@@ -20,7 +20,7 @@ from django.core.handlers.exception import convert_exception_to_response
 from django.http import HttpRequest, HttpResponse
 from django.test import RequestFactory, SimpleTestCase, TestCase, override_settings
 
-from django_holdfast.apierrors import api_error
+from django_holdfast._site.apierrors import api_error
 from django_holdfast.client import HoldfastError, Items, UnavailableError
 from django_holdfast.middleware import SessionMiddleware
 from django_holdfast.sessions import RENEWED_TTL, REPLACED, SessionStore, end_sessions, get_items, hashed

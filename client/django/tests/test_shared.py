@@ -8,9 +8,9 @@ from unittest import mock
 from django.conf import settings
 from django.http import HttpRequest, HttpResponse
 from django.test import Client, RequestFactory, TestCase, override_settings
-from django_holdfast import browser, calls
+from django_holdfast._site.conf import get_holdfast
+from django_holdfast._token_sessions import browser, imported, operations
 from django_holdfast.client import HoldfastError, UnavailableError
-from django_holdfast.conf import get_holdfast
 from django_holdfast.middleware import SessionMiddleware
 from django_holdfast.models import UserSession
 from django_holdfast.services import SessionService
@@ -24,7 +24,7 @@ def configured(**changes: Any) -> Any:
 
 def frontend_login(user_id: Any) -> UserSession:
     """Creates a session as Next.js does, without Django's record of the password."""
-    return calls.found(get_holdfast().write("POST", calls.SESSIONS + "create/", {"user_id": str(user_id)}))
+    return operations.found(get_holdfast().write("POST", operations.SESSIONS + "create/", {"user_id": str(user_id)}))
 
 
 def is_live(session: UserSession) -> bool:
@@ -188,7 +188,7 @@ class ImpersonationTests(SharedTestCase):
 
     def test_a_low_disk_logs_out_no_imported_user(self) -> None:
         self.cookies = "old=" + "im" * 16
-        full = mock.patch("django_holdfast.imported.exchange", side_effect=HoldfastError("disk_low", status=507))
+        full = mock.patch.object(imported, "exchange", side_effect=HoldfastError("disk_low", status=507))
         with configured(IMPORTED_COOKIE="old"), full, self.assertLogs("django_holdfast"):
             statuses = [self.send("GET", path).status_code for path in ("/token/", "/async/token/", "/api/me/")]
         self.assertEqual(statuses, [503, 503, 503])

@@ -13,7 +13,7 @@ from django.db import OperationalError, connections
 from django.test import SimpleTestCase
 
 from django_holdfast import signals
-from django_holdfast.conf import get_holdfast
+from django_holdfast._site.conf import get_holdfast
 from django_holdfast.models import SessionEvent
 from django_holdfast.services import SessionService
 

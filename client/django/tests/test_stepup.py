@@ -8,7 +8,7 @@ from unittest import mock
 from django.test import TestCase, override_settings
 
 from django_holdfast.client import ImpersonatedError, SessionInvalidError, UnavailableError
-from django_holdfast.conf import get_holdfast
+from django_holdfast._site.conf import get_holdfast
 from django_holdfast.services import SessionService
 from django_holdfast.tokens import InvalidToken, get_verifier
 from django_holdfast.tokensource import TokenSource

@@ -20,7 +20,7 @@ from .client import (
     UnavailableError,
     VersionConflictError,
 )
-from .client.cookies import CookieSettings
+from .client.browser.cookies import CookieSettings
 from .holdfast import Holdfast
 from .models import UserSession
 from .sessions import Sessions

@@ -14,9 +14,9 @@ from typing import Any, Awaitable, Callable, Dict, Iterable, List, MutableMappin
 
 from .aio import Threaded, threaded
 from .client import HoldfastError, reports
+from .client.browser.requirements import Duration
 from .client.errors import also
 from .models import UserSession
-from .requirements import Duration
 from .responses import (
     RequestRefused,
     Response,

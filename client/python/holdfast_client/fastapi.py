@@ -18,7 +18,7 @@ from starlette.requests import HTTPConnection
 from typing_extensions import Annotated
 
 from .asgi import AsyncSession, SessionMiddleware, session_of
-from .requirements import Duration
+from .client.browser.requirements import Duration
 from .responses import LoginCheck
 from .web import Site, return_path
 

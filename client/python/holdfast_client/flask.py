@@ -19,9 +19,17 @@ from werkzeug.exceptions import HTTPException, default_exceptions
 from werkzeug.local import LocalProxy
 
 from .client import HoldfastError, reports
+from .client.browser.requirements import Duration
 from .client.errors import also
-from .requirements import Duration
-from .responses import LoginCheck, RequestRefused, WebRequest, is_instruction, own_classes, planned_response, response_to
+from .responses import (
+    LoginCheck,
+    RequestRefused,
+    WebRequest,
+    is_instruction,
+    own_classes,
+    planned_response,
+    response_to,
+)
 from .web import Session, Site, return_path
 
 __all__ = ["Session", "SessionManager", "Site", "current_session", "login_required", "return_path"]

@@ -7,9 +7,9 @@ from typing import Any, Callable, Dict, List, Mapping, NamedTuple, Optional, Seq
 from urllib.parse import quote, urlencode, urlsplit
 
 from .client import HoldfastError, ImpersonatedError, SessionInvalidError
+from .client.browser.requirements import IMPERSONATED, Duration, Refusal, Requirement, fresh, level
 from .client.errors import is_outage, is_rejection
 from .models import UserSession
-from .requirements import IMPERSONATED, Duration, Refusal, Requirement, fresh, level
 
 logger = logging.getLogger("holdfast_client")
 

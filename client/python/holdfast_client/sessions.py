@@ -5,12 +5,12 @@ from datetime import datetime, timezone
 from typing import Any, Dict, Iterable, List, Mapping, Optional
 from urllib.parse import quote
 
-from .client import HoldfastError, NotFoundError, SessionInvalidError, creating, provider
 from .client import Holdfast as Client
+from .client import HoldfastError, NotFoundError, SessionInvalidError, creating, provider
+from .client.browser.requirements import Duration, parse_duration
 from .client.errors import OMITTED, require
 from .client.node import Answer
 from .models import UserSession
-from .requirements import Duration, parse_duration
 
 SESSIONS = "/api/sessions/"
 CURRENT = "/api/sessions/current/"

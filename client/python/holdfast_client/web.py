@@ -12,16 +12,17 @@ from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Seque
 from urllib.parse import urlsplit
 
 from .aio import read_session
-from .client import HoldfastError, Items, NotFoundError, SessionInvalidError, cookies, creating, repeated
-from .client.addresses import client_address, parse_networks
-from .client.cookies import CookieSettings
+from .client import HoldfastError, Items, NotFoundError, SessionInvalidError, creating
+from .client.browser import cookies, repeated
+from .client.browser.addresses import client_address, parse_networks
+from .client.browser.cookies import CookieSettings
+from .client.browser.origins import other_site
+from .client.browser.requirements import Duration
 from .client.holdfast import KeyMissingError
 from .client.logindex import later
-from .client.origins import other_site
 from .client.pasted import pasted_id, pasted_key
 from .holdfast import Holdfast
 from .models import UserSession
-from .requirements import Duration
 from .responses import Converter, CrossOriginError, LoginCheck, LoginRequired, RequestRefused, WebRequest
 
 INDEX_LIFETIME = 60  # seconds after which every node that answers has applied a write

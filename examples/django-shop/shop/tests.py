@@ -15,7 +15,7 @@ from django_holdfast.models import UserSession
 from django_holdfast.webhooks import Webhook
 
 # cluster.py also removes the developer's HOLDFAST_* settings from the environment.
-Cluster = runpy.run_path(str(Path(__file__).parents[3] / "client/django/tests/cluster.py"))["Cluster"]
+Cluster = runpy.run_path(str(Path(__file__).parents[3] / "client/python/tests/cluster.py"))["Cluster"]
 
 
 class ShopTests(APITestCase):

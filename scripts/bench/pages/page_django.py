@@ -7,11 +7,9 @@ from django.core.management import call_command
 from django.core.wsgi import get_wsgi_application
 from django.http import HttpRequest, HttpResponse
 from django.urls import path
-from django_holdfast.conf import DEFAULTS
 
-LINKED = {"LINK_SESSIONS": True} if "LINK_SESSIONS" in DEFAULTS else {}  # older clients lack the setting
 STORES = {
-    "holdfast": {"SESSION_ENGINE": "django_holdfast.sessions", "HOLDFAST": LINKED},
+    "holdfast": {"SESSION_ENGINE": "django_holdfast.sessions", "HOLDFAST": {"LINK_SESSIONS": True}},
     "redis": {
         "SESSION_ENGINE": "django.contrib.sessions.backends.cache",
         "CACHES": {"default": {"BACKEND": "django.core.cache.backends.redis.RedisCache", "LOCATION": os.environ["REDIS_URL"]}},

@@ -17,15 +17,16 @@ from typing import Any, Callable, Iterable, Iterator
 
 from django.db.models import Max
 
-from . import calls, imported, passwords, users
-from .addresses import client_headers
-from .client import HoldfastError, Items, SessionLimitError, creating
-from .client.bulk import MOST_ITEMS, OF_THE_ITEM, Row, parts
-from .conf import get_holdfast, setting
+from .._site import users
+from .._site.addresses import client_headers
+from .._site.conf import get_holdfast, setting
+from .._token_sessions import imported, operations, passwords
+from ..client import HoldfastError, Items, SessionLimitError, creating
+from ..client.bulk import MOST_ITEMS, OF_THE_ITEM, Row, parts
+from ..models import UserSession
+from ..services import SessionService
 from .importing import Import, seconds_until
-from .models import UserSession
 from .oldtable import OldSession, OldTable
-from .services import SessionService
 
 MAX_IDLE_SECONDS = 90 * 86400  # the nodes' limit
 
@@ -172,7 +173,7 @@ def _find_session(user_id: str, method: str) -> str:
     """Returns the ID of the user's live session with this ``auth.method``, or ""."""
     query = {"user_id": user_id, "limit": 200}
     while True:
-        page = json.loads(get_holdfast().read(calls.SESSIONS, query=query).body)
+        page = json.loads(get_holdfast().read(operations.SESSIONS, query=query).body)
         for session in page["sessions"]:
             if session["auth"]["method"] == method:
                 return session["id"]
@@ -202,9 +203,9 @@ def _create(old: OldSession, method: str, idempotency_key: str) -> UserSession:
     }
 
     def send(**more: str) -> UserSession:
-        path, device = calls.SESSIONS + "create/", _device_headers(old.row)
+        path, device = operations.SESSIONS + "create/", _device_headers(old.row)
         response = get_holdfast().write("POST", path, {**body, **more}, device, idempotency_key=idempotency_key)
-        return calls.found(response)
+        return operations.found(response)
 
     try:
         return send(idle_timeout=f"{min(seconds, MAX_IDLE_SECONDS)}s")

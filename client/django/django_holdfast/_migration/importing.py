@@ -21,11 +21,12 @@ from django.core import signing
 from django.db import models
 from django.utils import timezone
 
-from . import imported, users
-from .client.bulk import Bulk, Unfit, fits
-from .client.items import LARGEST, LONGEST
-from .conf import get_holdfast, setting
-from .sessions import SessionStore, hashed
+from .._site import users
+from .._site.conf import get_holdfast, setting
+from .._token_sessions import imported
+from ..client.bulk import Bulk, Unfit, fits
+from ..client.items import LARGEST, LONGEST
+from ..sessions import SessionStore, hashed
 from .underway import Underway, mark
 
 BATCH = 1600  # rows in a batch; the note that lists them (see underway.py) has no space for more

@@ -9,9 +9,9 @@ from typing import Callable, Iterator
 
 from django.core.management import CommandError
 
-from . import imported
-from .client import HoldfastError
-from .locks import Lock, LockError
+from .._token_sessions import imported
+from ..client import HoldfastError
+from ..locks import Lock, LockError
 
 KEY = "user_sessions.lock"
 EXPIRY_SECONDS = 60

@@ -12,7 +12,7 @@ from django.core.management import CommandError
 from django.core.serializers.json import DjangoJSONEncoder
 from django.db import connections, models
 
-from . import users
+from .._site import users
 from .importing import UserSessions
 
 MAX_DATA_BYTES = 64 * 1024  # the nodes' limit

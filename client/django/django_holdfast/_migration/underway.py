@@ -8,7 +8,7 @@ about the batch, and deletes the item. A note is therefore stored before its bat
 from hashlib import sha256
 from uuid import uuid4
 
-from .imported import imports
+from .._token_sessions.imported import imports
 
 KEPT = 90 * 86400  # seconds for which a note about an unchecked batch is stored
 KEY, MARK = 32, 8  # a note contains the key of each item and a hash of its value, with these sizes in bytes

@@ -6,11 +6,8 @@ from typing import Any, Dict, Optional, Tuple
 from django.core.exceptions import ImproperlyConfigured
 from django.http import HttpRequest
 
-from .client import addresses
+from ..client.browser import addresses
 from .conf import setting
-
-Address = addresses.Address
-Network = addresses.Network
 
 
 def address_of(request: HttpRequest) -> str:
@@ -19,12 +16,12 @@ def address_of(request: HttpRequest) -> str:
     return addresses.client_address(connection, forwarded, trusted_proxies())
 
 
-def parse(text: str) -> Optional[Address]:
-    """Parses an address with or without a port. Returns None if it is invalid."""
-    return addresses.parse(text)
+def described(request: HttpRequest) -> Dict[str, Any]:
+    """Returns the headers that describe the request's device to a node."""
+    return client_headers(address_of(request), request.META.get("HTTP_USER_AGENT"))
 
 
-def trusted_proxies() -> Tuple[Network, ...]:
+def trusted_proxies() -> Tuple[addresses.Network, ...]:
     """Returns the networks in ``TRUSTED_PROXIES``, which is a list, or a text with commas as in a variable."""
     networks = setting("TRUSTED_PROXIES") or ()
     if isinstance(networks, str):

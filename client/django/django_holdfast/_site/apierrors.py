@@ -8,9 +8,9 @@ from typing import Any
 
 from django.conf import settings
 
-from .client import Holdfast, HoldfastError, SessionInvalidError
-from .client.errors import also, is_outage, is_rejection
-from .client.node import Answer
+from ..client import Holdfast, HoldfastError, SessionInvalidError
+from ..client.errors import also, is_outage, is_rejection
+from ..client.node import Answer
 
 
 def api_error(error: HoldfastError) -> Exception:

@@ -13,8 +13,8 @@ from django.middleware.cache import CacheMiddleware, UpdateCacheMiddleware
 from django.utils.cache import has_vary_header, patch_vary_headers
 from django.views.debug import ExceptionReporter
 
-from ._state import state_of
-from .client import reports
+from ..client import reports
+from .requests import plain, state_of
 
 TOKEN_HEADERS = ("Authorization", "Cookie")
 
@@ -28,9 +28,18 @@ def install() -> None:
     request_started.connect(lambda **_: reports.watch_sentry(), weak=False)
 
 
+class _Use:
+    has_used_token = False
+
+
+def note_token(request: Any, is_used: bool = True) -> None:
+    """Notes whether the response may depend on the request's token or JWT, so that caches must not share it."""
+    state_of(request, _Use).has_used_token = is_used
+
+
 def has_used_token(request: Any) -> bool:
     """Reports whether a response may depend on the request's token."""
-    return state_of(request).has_used_token or "user_session" in vars(getattr(request, "_request", request))
+    return state_of(request, _Use).has_used_token or "user_session" in vars(plain(request))
 
 
 def _wrap(owner: type, name: str, guard: Callable[..., Any]) -> None:

@@ -1,25 +1,19 @@
-"""Reads the token and the client's address from a request, and sets the cookie of the response."""
+"""Reads the token from a request, and sets the cookie of the response."""
 
 from datetime import timedelta
 from typing import Any
 
 from django.http import HttpRequest
 
+from .._site.conf import setting
+from .._site.requests import authorization, plain
 from . import cookies
-from ._state import state_of
-from .addresses import address_of, client_headers
-from .conf import setting
-
-
-def _authorization(request: HttpRequest) -> str:
-    """Returns the header ``Authorization``, or "". A site's tests may send bytes or None."""
-    header = request.META.get("HTTP_AUTHORIZATION") or ""
-    return header.decode("latin-1") if isinstance(header, bytes) else header
+from .state import state_of
 
 
 def token_of(request):
     """Returns the token of a request, or "", and whether it comes from a cookie."""
-    scheme, _, token = _authorization(request).partition(" ")
+    scheme, _, token = authorization(request).partition(" ")
     if scheme.lower() == "session":
         return token.strip(), False
     acting = cookies.acting(request)
@@ -55,10 +49,6 @@ def shown_before_login(request):
     return "" if state_of(request).has_logged_in else token_of(request)[0]
 
 
-def cookie_name():
-    return cookies.cookie_settings().name
-
-
 def session_of(request):
     """Returns the session that the middleware has found, or None."""
     return getattr(plain(request), "user_session", None)
@@ -66,13 +56,12 @@ def session_of(request):
 
 def give(request, session):
     """Sets the cookie of a session in the response."""
-    from . import _owner  # imports this module
-
     state = state_of(request)
     plain(request).user_session = session
     if session is None or session.id != state.lent_id:
         state.changes_cookie, state.cookie = True, session
-    _owner.follow(plain(request))
+    if state.on_change:
+        state.on_change(plain(request))
 
 
 def lend(request: HttpRequest, session: Any) -> None:
@@ -86,11 +75,6 @@ def take_away(request):
     give(request, None)
 
 
-def plain(request):
-    """Returns Django's request, which REST framework wraps in its own."""
-    return getattr(request, "_request", request)
-
-
 def set_cookie(request, response):
     """Adds the cookie that :func:`give` or :func:`take_away` have requested."""
     if not state_of(request).changes_cookie:
@@ -101,17 +85,3 @@ def set_cookie(request, response):
     age = session.absolute_expires_at - session.last_active_at if session else timedelta()
     token, remember = (session.token, session.remember) if session else ("", None)
     cookies.write(request, response, token, int(age.total_seconds()), remember)
-
-
-def described(request):
-    """Returns the headers that describe the client to a node.
-
-    These are its address and user agent. Nodes show them in the list of devices, and use them to detect that another
-    client uses the session.
-    """
-    return client_headers(client_address(request), request.META.get("HTTP_USER_AGENT"))
-
-
-def client_address(request):
-    """Returns the address of the browser, or "" if it is unknown."""
-    return address_of(request)

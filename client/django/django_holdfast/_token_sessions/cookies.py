@@ -12,12 +12,10 @@ from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 from django.http import HttpRequest, HttpResponse
 
-from .client import cookies
-from .client.creating import warn_once
-from .conf import setting
-
-CookieSettings = cookies.CookieSettings
-MOST_OTHERS = cookies.MOST_OTHERS
+from .._site.conf import setting
+from ..client.browser import cookies
+from ..client.browser.cookies import CookieSettings
+from ..client.creating import warn_once
 
 
 def cookie_settings() -> CookieSettings:

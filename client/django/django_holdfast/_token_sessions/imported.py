@@ -9,8 +9,8 @@ An eager import (see eagerimport.py) creates the sessions itself, and stores onl
 import json
 from hashlib import sha256, shake_256
 
-from . import users
-from .conf import get_holdfast, setting
+from .._site import users
+from .._site.conf import get_holdfast, setting
 
 SEALED = b"\x00"  # first byte of an item with an encrypted token; an item with the data of a session begins with "{"
 USED = "user_sessions.used"  # key of the item which records that a request has used a token of an eager import

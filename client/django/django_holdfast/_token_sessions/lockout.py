@@ -20,10 +20,12 @@ from django.core.exceptions import ImproperlyConfigured
 from django.db import transaction
 from django.db.models import signals
 
-from . import ending, passwords, services, users
-from .client import HoldfastError, NotFoundError
-from .client.errors import is_outage
-from .conf import get_holdfast, setting
+from .._site import users
+from .._site.conf import get_holdfast, setting
+from ..client import HoldfastError, NotFoundError
+from ..client.errors import is_outage
+from ..sessions import ending
+from . import operations, passwords
 
 logger = logging.getLogger("django_holdfast")
 
@@ -81,7 +83,7 @@ def _require_cluster(user: Any) -> None:
         return
     query = {"user_id": users.id_of(user), "limit": 1}
     try:
-        get_holdfast().read(services.SESSIONS, {"Holdfast-Consistency": "strong"}, query=query)
+        get_holdfast().read(operations.SESSIONS, {"Holdfast-Consistency": "strong"}, query=query)
     except (HoldfastError, ImproperlyConfigured) as error:
         if is_outage(error):  # the commit logs any other error
             raise
@@ -135,7 +137,7 @@ class _Lockout:
             return
         self._has_run = True
         try:
-            services.forget_imported(self._user_id)
+            operations.forget_imported(self._user_id)
             self._end_sessions(self._user_id)
         except (HoldfastError, ImproperlyConfigured) as error:  # raising wouldn't undo the commit
             logger.error(
@@ -162,8 +164,8 @@ def _end_old_id(user_id: str, primary_key: str) -> None:
     ending.note(primary_key)  # lets this request log the user in again
     live = []
     with suppress(HoldfastError):  # the list only keeps this request's own save from causing a 400
-        live = services.list_sessions(user_id, {"Holdfast-Consistency": "strong"})
-    services.revoke_user({"user_id": user_id}, {}, None)
+        live = operations.list_sessions(user_id, {"Holdfast-Consistency": "strong"})
+    operations.revoke_user({"user_id": user_id}, {}, None)
     for session in live:
         if session.store:
             ending.note(ending.OLD_ID + session.id)
@@ -173,13 +175,13 @@ def _end_sessions(user_id: str, with_new_password: Any = None) -> None:
     """Ends a user's token sessions. If ``with_new_password`` is the user, spares the sessions that have that password:
     from ``update_session_auth_hash``, or from a login before the commit.
     """
-    live = services.list_sessions(user_id, {"Holdfast-Consistency": "strong"})
+    live = operations.list_sessions(user_id, {"Holdfast-Consistency": "strong"})
     spared = [each.id for each in live if each.store or passwords.is_remembered(each, with_new_password)]
     # "Log out everywhere" is atomic and waits for every node, but it can keep only one session.
     if len(spared) <= 1:
         with suppress(NotFoundError):  # the spared session has just ended
-            services.revoke_user({"user_id": user_id, **({"keep_id": spared[0]} if spared else {})}, {}, None)
+            operations.revoke_user({"user_id": user_id, **({"keep_id": spared[0]} if spared else {})}, {}, None)
             return
     for session in live:
         if session.id not in spared:
-            services.SessionService.invalidate_session(session)
+            operations.end(session)

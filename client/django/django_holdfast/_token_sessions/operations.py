@@ -1,18 +1,30 @@
-"""The parts of requests about a session, and of their responses."""
+"""Calls to the cluster about token sessions. None of them knows the request."""
 
 import json
 import re
-from typing import Any, Dict, Optional, Tuple
+from datetime import datetime, timedelta, timezone
+from typing import Any, Dict, Iterable, List, Optional, Tuple
 from uuid import UUID
 
-from .client import SessionInvalidError
-from .client.pasted import pasted_id, pasted_key
-from .models import AnySession, UserSession
-from .requirements import Duration, parse_duration
+from django.db.models import Model
+from django.utils.dateparse import parse_datetime
+from django.utils.timezone import now
+
+from .. import sessions
+from .._site import users
+from .._site.conf import get_holdfast, setting
+from ..client import NotFoundError, SessionInvalidError, creating
+from ..client.browser.requirements import Duration, parse_duration
+from ..client.pasted import pasted_id, pasted_key
+from ..models import AnySession, UserSession
+from ..sessions import ending
+from . import imported, passwords
 
 SESSIONS = "/api/sessions/"
 CURRENT = "/api/sessions/current/"
 TOKEN = re.compile(r"hfs_[\w-]{1,100}\.[\w-]{1,100}", re.ASCII)
+
+_DJANGOS_ID = re.compile(r"[0-9a-f]{64}")
 
 
 def whose(session: Optional[AnySession]) -> Tuple[str, Dict[str, str], Optional[str]]:
@@ -52,3 +64,90 @@ def tenant(tenant_id: Any) -> Any:
 def duration(time: Optional[Duration]) -> Optional[str]:
     """Converts a duration, such as "30 min", to the format of the nodes."""
     return None if time is None else f"{int(parse_duration(time).total_seconds())}s"
+
+
+def just_now() -> Dict[str, str]:
+    """Returns the description of a login at this moment."""
+    return {"time": datetime.now(timezone.utc).isoformat(timespec="milliseconds")}
+
+
+def read(session: AnySession, headers: Dict[str, Any]) -> Optional[UserSession]:
+    """Reads a session. Returns None if it has ended."""
+    try:
+        path, identity, token = whose(session)
+        return found(get_holdfast().read(path, {**headers, **identity}), token)
+    except (SessionInvalidError, NotFoundError):
+        return None
+
+
+def create(user: Any, body: Dict[str, Any], headers: Dict[str, Any]) -> UserSession:
+    """Creates a session, and stores the hash of the user's password for it."""
+    if isinstance(user, Model) and body.get("auth") is None:
+        body = {**body, "auth": just_now()}
+    session = found(creating.create(get_holdfast(), SESSIONS + "create/", body, headers, setting("BROWSER_WRITABLE")))
+    passwords.remember(session, user if isinstance(user, Model) else session.user)
+    return session
+
+
+def forget_imported(user_id: str) -> None:
+    """Deletes a user's imported tokens. Call it before ending their sessions, or such a token could create a new one."""
+    if setting("IMPORTED_COOKIE"):
+        get_holdfast().items(imported.namespace()).delete_owned(user_id)
+
+
+def list_sessions(user_id: str, headers: Dict[str, str]) -> List[UserSession]:
+    """Returns a user's token sessions and linked logins, newest first."""
+    query = {"user_id": user_id, "limit": 200}
+    active: List[UserSession] = []
+    while True:
+        page = json.loads(get_holdfast().read(SESSIONS, headers, query=query).body)
+        active += map(UserSession.from_json, page["sessions"])
+        query["cursor"] = page.get("next")
+        if not query["cursor"]:
+            return active
+
+
+def revoke_user(body: Dict[str, Any], headers: Dict[str, Any], kept_key: Optional[str]) -> int:
+    """Logs a user out everywhere, except in the session of SESSION_ENGINE with the key ``kept_key``. That may be linked
+    whatever this process's settings are.
+    """
+    kept = kept_key and sessions.get_items().get(sessions.hashed(kept_key), strong=True)
+    if kept and kept.session_id:
+        try:
+            return revoke_user({**body, "keep_id": kept.session_id}, headers, None)
+        except NotFoundError:
+            pass  # it isn't among the sessions that this call ends
+    return get_holdfast()._revoke_user(body, headers)
+
+
+def unlisted(user: Any, listed: Iterable[UserSession]) -> List[UserSession]:
+    """Returns a user's sessions of ``SESSION_ENGINE``. Those in ``listed`` only get their ``item_key``."""
+    active: List[UserSession] = []
+    linked = {session.id: session for session in listed}
+    user_id = users.id_of(user) if users.has_id(user) else None
+    for key, item in sessions.find_all(sessions.get_items().keys(users.primary_key_of(user) or "nobody")):
+        if item.session_id in linked:
+            linked[item.session_id].item_key = key
+        else:
+            login = sessions.SessionStore().decode(item.value.decode(errors="replace")).get(sessions.LOGIN, {})
+            expires_at = now() + timedelta(seconds=item.ttl)
+            known = {"created_at": parse_datetime(login.get("time", "")), "device": login.get("device")}
+            active.append(UserSession(id=key, user_id=user_id, expires_at=expires_at, **known))
+            active[-1].item_key = key
+    return active
+
+
+def end(session: AnySession) -> bool:
+    """Ends a token session, or one of ``SESSION_ENGINE``. Returns False if the cluster reports that it had ended."""
+    session_id = session.id if isinstance(session, UserSession) else pasted_key(session or "")
+    try:
+        if not _DJANGOS_ID.fullmatch(session_id or ""):
+            path, headers, _ = whose(session)
+            get_holdfast().write("DELETE", path, None, headers)
+        elif not sessions.get_items().delete(session_id, if_match="*"):
+            return False
+    except (SessionInvalidError, NotFoundError):
+        return False
+    if session_id:
+        ending.note(session_id)
+    return True

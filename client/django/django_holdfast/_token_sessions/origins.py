@@ -6,7 +6,7 @@ from django.conf import settings
 from django.http import HttpRequest
 from django.utils.http import is_same_domain
 
-from .client import origins
+from ..client.browser import origins
 
 
 def other_site(request: HttpRequest) -> Optional[str]:

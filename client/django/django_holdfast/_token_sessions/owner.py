@@ -16,9 +16,9 @@ from django.contrib.auth import SESSION_KEY
 from django.contrib.sessions.backends.base import UpdateError
 from django.http import HttpRequest
 
+from ..client import HoldfastError
 from . import browser, cookies
-from ._state import state_of
-from .client import HoldfastError
+from .state import state_of
 
 OWNER = "_holdfast_owner"  # the entry with the user's ID, and whether their token was in a cookie
 
@@ -40,6 +40,7 @@ class _Wrapped:
 
 def watch(request: HttpRequest) -> None:
     """Checks the owner of ``request.session`` when the session is loaded."""
+    state_of(request).on_change = _follow
     wrappers: dict[str, Callable[..., Any]] = {"load": _load, "aload": _aload, "flush": _flush, "aflush": _flush}
     wrappers.update(save=_save, asave=_asave)
     for name, wrapper in wrappers.items():
@@ -76,10 +77,10 @@ def _flush(request: HttpRequest, session: Any, flush: Callable[[], Any]) -> Any:
     return flush()
 
 
-def follow(request: HttpRequest) -> None:
+def _follow(request: HttpRequest) -> None:
     """Checks the owner again after the request's user has changed."""
     session = getattr(request, "session", None)
-    if state_of(request).arrived is not None and _is_anothers(request, getattr(session, "_session_cache", {})):
+    if _is_anothers(request, getattr(session, "_session_cache", {})):
         _hide(request, session)
 
 

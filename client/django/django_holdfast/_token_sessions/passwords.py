@@ -14,10 +14,10 @@ from typing import Any, List, Tuple
 from django.conf import settings
 from django.utils.crypto import constant_time_compare, salted_hmac
 
-from . import users
-from .client import Items
-from .conf import get_holdfast, setting
-from .models import UserSession
+from .._site import users
+from .._site.conf import get_holdfast, setting
+from ..client import Items
+from ..models import UserSession
 
 KEPT = 60  # seconds for which a process caches the password hash of a session
 _DIGEST = "digest:"  # begins a line that needs no SECRET_KEY

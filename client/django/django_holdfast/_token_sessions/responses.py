@@ -7,14 +7,17 @@ from contextlib import suppress
 from http import HTTPStatus
 
 from django.conf import settings
-from django.http import HttpRequest, HttpResponse
+from django.http import HttpRequest, HttpResponse, JsonResponse
 from django.utils.cache import patch_vary_headers
 
-from . import browser, calls, cookies, guards, services
-from ._state import state_of
-from .client import HoldfastError
-from .client.cookies import NOT_CACHED, merged, private
-from .models import UserSession
+from .._site import guards
+from .._site.addresses import described
+from ..client import HoldfastError
+from ..client.browser.cookies import NOT_CACHED, merged, private
+from ..client.browser.requirements import Refusal
+from ..models import UserSession
+from . import browser, cookies, operations
+from .state import state_of
 
 logger = logging.getLogger("django_holdfast")
 
@@ -23,7 +26,7 @@ def finish(request: HttpRequest, response: HttpResponse) -> None:
     """Sets the cookies of both sessions, and the headers that tell caches about them."""
     _decide_key(request, response)
     if response.status_code >= 500:
-        withhold_login(request)
+        _withhold_login(request)
     # A session that has ended elsewhere keeps its cookie, because a deletion could undo a concurrent login.
     browser.set_cookie(request, response)
     cookies.partition(response)
@@ -31,7 +34,7 @@ def finish(request: HttpRequest, response: HttpResponse) -> None:
         # Django before 5.2.14 omits ``Vary: Cookie`` with SESSION_SAVE_EVERY_REQUEST. A cache could then send the
         # cookie to other users.
         patch_vary_headers(response, ("Cookie",))
-    if response.cookies.keys() & {settings.SESSION_COOKIE_NAME, browser.cookie_name(), cookies.acting_name()}:
+    if response.cookies.keys() & {settings.SESSION_COOKIE_NAME, cookies.cookie_settings().name, cookies.acting_name()}:
         response["Cache-Control"] = merged([response.get("Cache-Control", "")], NOT_CACHED)
     if guards.has_used_token(request):
         patch_vary_headers(response, guards.TOKEN_HEADERS)
@@ -51,7 +54,7 @@ def _decide_key(request: HttpRequest, response: HttpResponse) -> None:
         _send_key(request, response)
 
 
-def withhold_login(request: HttpRequest) -> None:
+def _withhold_login(request: HttpRequest) -> None:
     """Keeps a failed request from logging its browser in, as Django does: the view's transaction may have rolled back.
 
     The old token no longer works. So a user who was logged in gets the new one, and a guest gets their data back.
@@ -63,17 +66,17 @@ def withhold_login(request: HttpRequest) -> None:
     state.changes_cookie, state.cookie = False, None
     if not browser.token_of(request)[0]:  # with a token, a double click may have received the same session
         with suppress(HoldfastError):
-            services.end(new)  # it would count toward the session limit
+            operations.end(new)  # it would count toward the session limit
     if old and old.user_id is None and old.data:
         _restore_guest(request, old)
 
 
 def _restore_guest(request: HttpRequest, old: UserSession) -> None:
     body = {name: getattr(old, name) for name in ("user_id", "data", "tenant_id", "writable_keys", "remember")}
-    body["absolute_timeout"] = calls.duration(old.absolute_expires_at - old.created_at)
-    body["idle_timeout"] = calls.duration(old.idle_expires_at and old.idle_expires_at - old.last_active_at)
+    body["absolute_timeout"] = operations.duration(old.absolute_expires_at - old.created_at)
+    body["idle_timeout"] = operations.duration(old.idle_expires_at and old.idle_expires_at - old.last_active_at)
     try:
-        browser.give(request, services.create(None, body, browser.described(request)))
+        browser.give(request, operations.create(None, body, described(request)))
     except HoldfastError as error:
         logger.warning("a guest's data was lost after a failed login: %s", error)
 
@@ -91,3 +94,12 @@ def _send_key(request: HttpRequest, response: HttpResponse) -> None:
         httponly=settings.SESSION_COOKIE_HTTPONLY,
         samesite=settings.SESSION_COOKIE_SAMESITE,
     )
+
+
+def respond(refusal: Refusal) -> JsonResponse:
+    """Returns the response for a refusal."""
+    response = JsonResponse(refusal.body, status=refusal.body["status"], content_type="application/problem+json")
+    response["Cache-Control"] = "no-store"
+    if refusal.challenge:
+        response["WWW-Authenticate"] = refusal.challenge
+    return response

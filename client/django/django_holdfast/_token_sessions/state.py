@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from .client import HoldfastError
-    from .models import UserSession
+    from ..client import HoldfastError
+    from ..models import UserSession
 
 
 @dataclass(repr=False)
@@ -15,6 +15,7 @@ class RequestState:
     """The state of one request, which also exists without Holdfast's middleware."""
 
     arrived: float | None = None  # when the middleware saw the request, by ``time.monotonic``; None without it
+    on_change: Any = None  # called with the request after its session has changed
     outage: HoldfastError | None = None  # raised by another middleware
 
     # Django's own session.
@@ -23,7 +24,6 @@ class RequestState:
 
     # The token that the request has sent.
     found: tuple[UserSession | None, Exception | None] | None = None  # read early for a coroutine, or an outage
-    has_used_token: bool = False  # whether caches must not share the response
     needs_user: bool = False  # whether REST framework loads the user anyway
     has_stopped_acting: bool = False  # whether the cookie of an impersonation is ignored
 

@@ -2,22 +2,17 @@
 methods.
 """
 
-from datetime import datetime, timezone
 from typing import Any, Dict, Iterable, Optional
 
 from django.http import HttpRequest
 
-from . import browser, calls, passwords, users
-from .apierrors import api_error
-from .client import ImpersonatedError, SessionInvalidError, creating
-from .conf import get_holdfast, setting
-from .models import AnySession, UserSession
-from .requirements import IMPERSONATED, Duration
-
-
-def just_now() -> Dict[str, str]:
-    """Returns the description of a login at this moment."""
-    return {"time": datetime.now(timezone.utc).isoformat(timespec="milliseconds")}
+from .._site import users
+from .._site.apierrors import api_error
+from .._site.conf import get_holdfast, setting
+from ..client import ImpersonatedError, SessionInvalidError, creating
+from ..client.browser.requirements import IMPERSONATED, Duration
+from ..models import AnySession, UserSession
+from . import browser, operations, passwords
 
 
 def step_up(
@@ -31,14 +26,14 @@ def step_up(
     with its ``token``.
     """
     try:
-        _, headers, token = calls.whose(session)
-        body = {"auth": {**just_now(), **(auth or {})}}
-        stepped = calls.found(get_holdfast().write("POST", calls.SESSIONS + "step-up/", body, headers), token)
+        _, headers, token = operations.whose(session)
+        body = {"auth": {**operations.just_now(), **(auth or {})}}
+        stepped = operations.found(get_holdfast().write("POST", operations.SESSIONS + "step-up/", body, headers), token)
     except SessionInvalidError:
         return None
     if request is not None:
         browser.give(request, stepped)
-    return calls.renewed(session, stepped)
+    return operations.renewed(session, stepped)
 
 
 def impersonate(
@@ -57,13 +52,13 @@ def impersonate(
     one lasts an hour at most. Check first that this staff member may act for this user. No cookie is set, and Django's
     signal ``user_logged_in`` is not sent.
     """
-    _, headers, _ = calls.whose(staff)
-    body = {"user_id": users.id_of(user), "reason": reason, "data": data, "tenant_id": calls.tenant(tenant_id)}
+    _, headers, _ = operations.whose(staff)
+    body = {"user_id": users.id_of(user), "reason": reason, "data": data, "tenant_id": operations.tenant(tenant_id)}
     body["writable_keys"] = writable_keys
     if lifetime is not None:
-        body["lifetime"] = calls.duration(lifetime)
-    path = calls.SESSIONS + "impersonate/"
-    session = calls.found(creating.create(get_holdfast(), path, body, headers, setting("BROWSER_WRITABLE")))
+        body["lifetime"] = operations.duration(lifetime)
+    path = operations.SESSIONS + "impersonate/"
+    session = operations.found(creating.create(get_holdfast(), path, body, headers, setting("BROWSER_WRITABLE")))
     passwords.remember(session, session.user)
     return session
 

@@ -41,14 +41,15 @@ from django.http import HttpRequest
 from django.utils import timezone
 from django.utils.crypto import get_random_string
 
-from . import browser, ending, users
-from .addresses import address_of, client_headers
-from .client import HoldfastError, Item, NotFoundError, UnavailableError, VersionConflictError
-from .client.bulk import Bulk
-from .client.errors import is_outage
-from .client.items import LONGEST
-from .client.repeated import LATE
-from .conf import get_holdfast, setting
+from .._site import users
+from .._site.addresses import address_of, client_headers, described
+from .._site.conf import get_holdfast, setting
+from ..client import HoldfastError, Item, NotFoundError, UnavailableError, VersionConflictError
+from ..client.browser.repeated import LATE
+from ..client.bulk import Bulk
+from ..client.errors import is_outage
+from ..client.items import LONGEST
+from . import ending
 
 # When the key of a session changes, this value is stored under the old key. It cannot be confused with a session,
 # whose value always contains colons.
@@ -411,7 +412,7 @@ class SessionStore(SessionBase):
         keeps_link = is_linked and self._session_id and login == self._login
         headers = {} if keeps_link and not setting("PROFILE") else _login_headers(data, self._move or {})
         if headers is not None:
-            headers.update(browser.described(self._request) if self._request else _first_device(data, is_linked))
+            headers.update(described(self._request) if self._request else _first_device(data, is_linked))
         key, value, owner = hashed(self.session_key), self.encode(data).encode(), str(data.get(USER_ID, ""))
         try:
             answer = get_items().write(key, value, self.get_expiry_age(), owner, headers, if_match=etag, if_absent=not etag)

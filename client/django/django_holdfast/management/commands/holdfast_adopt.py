@@ -6,11 +6,12 @@ from typing import Any, Dict, Iterator, NamedTuple, Tuple
 from django.contrib.auth import SESSION_KEY
 from django.core.management.base import BaseCommand, CommandError
 
-from ... import sessions, users
-from ...calls import SESSIONS
+from ... import sessions
+from ..._site import users
+from ..._site.conf import get_holdfast, setting
+from ..._token_sessions.operations import SESSIONS
 from ...client import HoldfastError, Item, NotFoundError
 from ...client.bulk import concurrently
-from ...conf import get_holdfast, setting
 
 AT_ONCE = 16  # concurrent writes, as in `holdfast sessions adopt`
 

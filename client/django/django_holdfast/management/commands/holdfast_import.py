@@ -9,14 +9,13 @@ from django.db import DatabaseError
 from django.db.utils import ConnectionDoesNotExist
 from django.utils.module_loading import import_string
 
-from ... import imported
-from ..._importlock import import_lock
+from ..._migration.eager import EagerImport
+from ..._migration.importing import SOURCES, Import, UserSessions
+from ..._migration.lock import import_lock
+from ..._migration.oldtable import OldTable
+from ..._site.conf import get_holdfast, setting
+from ..._token_sessions import imported
 from ...client import HoldfastError
-from ...conf import get_holdfast, setting
-from ...eagerimport import EagerImport
-from ...importing import SOURCES, Import, UserSessions
-from ...oldtable import OldTable
-
 
 OLD_TABLE = "user_sessions"
 

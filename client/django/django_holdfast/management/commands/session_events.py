@@ -5,7 +5,7 @@ import time
 from django.core.management import BaseCommand
 from django.db import close_old_connections
 
-from ...conf import get_holdfast, setting
+from ..._site.conf import get_holdfast, setting
 from ...models import SessionEvent
 from ...signals import send
 

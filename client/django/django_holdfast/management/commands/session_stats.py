@@ -4,8 +4,8 @@ from django.conf import settings
 from django.core.management import BaseCommand, CommandError
 
 from ... import shadow
+from ..._site.conf import setting
 from ...client import HoldfastError
-from ...conf import setting
 from ...services import SessionService
 
 

@@ -15,10 +15,10 @@ import time
 from hashlib import sha256
 from typing import Any, Callable, Dict, Optional, Protocol, TypeVar
 
-from ..sealing import seal, unseal
-from .creating import warn_once
-from .errors import HoldfastError, UnavailableError
-from .items import Items
+from ..creating import warn_once
+from ..errors import HoldfastError, UnavailableError
+from ..items import Items
+from .sealing import seal, unseal
 
 REPETITION = 60  # seconds in which an identical login by the same browser counts as a double click
 # Seconds after a login in which new requests with the old token set no cookie. A browser that sends the old token after

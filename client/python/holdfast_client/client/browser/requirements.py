@@ -1,17 +1,8 @@
-"""Decides whether the login of a session is recent and strong enough for a request.
-
-``decorators`` and ``permissions`` use this module for views and for REST framework. The package ``holdfast_client``
-contains a copy of it, so only :func:`respond` may use Django.
-"""
+"""Decides whether the login of a session is recent and strong enough for a request."""
 
 import re
-from datetime import timedelta
-from typing import TYPE_CHECKING, Any, Dict, NamedTuple, Optional, Tuple, Union
-
-from .models import UserSession
-
-if TYPE_CHECKING:
-    from django.http import JsonResponse
+from datetime import datetime, timedelta
+from typing import Any, Dict, NamedTuple, Optional, Protocol, Tuple, Union
 
 Duration = Union[str, float, timedelta]
 
@@ -19,6 +10,18 @@ _SECONDS = {"s": 1, "m": 60, "h": 3600, "d": 86400}
 _UNIT = "s|secs?|seconds?|m|mins?|minutes?|h|hrs?|hours?|d|days?"
 _DURATION = re.compile(rf"(?:\d{{1,9}}(?:\.\d{{1,9}})?\s*(?:{_UNIT})\s*)+", re.ASCII)
 _PART = re.compile(r"([\d.]+)\s*([smhd])", re.ASCII)
+
+
+class Login(Protocol):
+    """The parts of either package's ``UserSession`` that describe its login."""
+
+    @property
+    def act(self) -> Any: ...
+    @property
+    def auth(self) -> Any: ...
+    @property
+    def authenticated_at(self) -> Optional[datetime]: ...
+    def is_fresh(self, max_age: timedelta) -> bool: ...
 
 
 class Refusal(NamedTuple):
@@ -38,24 +41,13 @@ IMPERSONATED = Refusal(
 )
 
 
-def respond(refusal: Refusal) -> "JsonResponse":
-    """Returns the response for a refusal."""
-    from django.http import JsonResponse
-
-    response = JsonResponse(refusal.body, status=refusal.body["status"], content_type="application/problem+json")
-    response["Cache-Control"] = "no-store"
-    if refusal.challenge:
-        response["WWW-Authenticate"] = refusal.challenge
-    return response
-
-
 class Requirement(NamedTuple):
     """What a request needs. Each requirement refuses sessions in which staff acts for the user."""
 
     max_age: Optional[timedelta] = None  # maximum time since the user has authenticated
     levels: Tuple[str, ...] = ()  # accepted levels of the login; empty: any
 
-    def refusal(self, session: UserSession) -> Optional[Refusal]:
+    def refusal(self, session: Login) -> Optional[Refusal]:
         """Returns the response for a session that does not meet the requirement, or None."""
         if session.act:
             return IMPERSONATED
@@ -65,7 +57,7 @@ class Requirement(NamedTuple):
             return None
         return self._step_up(session)
 
-    def _step_up(self, session: UserSession) -> Refusal:
+    def _step_up(self, session: Login) -> Refusal:
         challenge = 'Session error="insufficient_user_authentication"'
         body: Dict[str, Any] = {
             "code": "step_up_required",

@@ -1,0 +1,1 @@
+"""Imports of existing sessions, for the command ``holdfast_import``."""

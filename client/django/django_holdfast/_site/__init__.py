@@ -1,0 +1,1 @@
+"""The site's settings, users, and requests, which all other parts need."""

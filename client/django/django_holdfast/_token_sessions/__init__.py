@@ -1,0 +1,1 @@
+"""Sessions with a token. ``services`` and ``middleware`` are their public side."""

@@ -1,0 +1,1 @@
+"""The rules for browsers, which are the same in every web framework."""
