@@ -6,8 +6,8 @@ from rest_framework import authentication, exceptions
 
 from ._site import guards
 from ._site.conf import setting
-from ._token_sessions import browser, origins
-from ._token_sessions.state import state_of
+from ._token_sessions import origins
+from ._token_sessions.visit import Visit
 from .client import HoldfastError
 from .client.errors import is_outage
 from .services import SessionService
@@ -36,14 +36,14 @@ class SessionAuthentication(authentication.SessionAuthentication):
     """
 
     def authenticate(self, request):
-        token, from_cookie = browser.token_of(request)
-        state_of(request).needs_user = True
+        token, from_cookie = Visit(request).token()
+        Visit(request).expect_user()
         session = self.get_session(request, token)
         if not token:
             return None
         user = session.user if session else None
         if user is None or not user.is_active:
-            if session is None and browser.is_acting(request):  # the next class might accept the staff member
+            if session is None and Visit(request).is_acting:  # the next class might accept the staff member
                 raise exceptions.AuthenticationFailed("The impersonation has ended. Reload the page.", code="session_invalid")
             if from_cookie or session is not None and session.user_id is None:
                 return None
@@ -62,8 +62,8 @@ class SessionAuthentication(authentication.SessionAuthentication):
         this attribute was read.
         """
         try:
-            if hasattr(request._request, "user_session"):
-                return browser.session_of(request)
+            if Visit(request).has_middleware:
+                return Visit(request).current
             guards.note_token(request)
             return SessionService.validate_session(token, request=request) if token else None
         except HoldfastError as error:

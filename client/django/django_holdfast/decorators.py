@@ -21,8 +21,8 @@ from django.http import HttpRequest, HttpResponse
 from django.utils.functional import SimpleLazyObject, empty
 
 from ._site import users
-from ._token_sessions import browser
 from ._token_sessions.responses import respond
+from ._token_sessions.visit import Visit
 from .client.browser.requirements import Duration, Requirement, fresh, level
 
 try:
@@ -71,7 +71,7 @@ def _require(requirement: Requirement) -> Callable[[View], View]:
 
 def _refuse(requirement: Requirement, request: HttpRequest) -> Optional[HttpResponse]:
     """Returns the response for a request that does not meet the requirement, or None."""
-    session = browser.session_of(request)
+    session = Visit(request).current
     if session is None or session.user_id is None:
         response = HttpResponse("Log in first.", status=401, content_type="text/plain")
         response["WWW-Authenticate"] = "Session"

@@ -11,7 +11,8 @@ from django.http import HttpRequest
 from . import sessions
 from ._site.apierrors import api_error
 from ._site.requests import plain
-from ._token_sessions import browser, stepup
+from ._token_sessions import stepup
+from ._token_sessions.visit import Visit
 from .client import SessionInvalidError
 from .models import UserSession
 from .services import SessionService
@@ -19,7 +20,7 @@ from .services import SessionService
 
 def list_devices(request: HttpRequest) -> List[UserSession]:
     """Returns the sessions of the request's user. Those of this browser have ``is_current``."""
-    own = browser.session_of(request)
+    own = Visit(request).current
     if own is not None and own.user_id is None:
         own = None
     devices: List[UserSession] = SessionService.get_active_sessions(own.user_id if own else _user(request), current=own)
@@ -34,7 +35,7 @@ def log_out_device(request: HttpRequest, session_id: str) -> bool:
     id. It never ends another user's session, so the id may come from the browser.
     """
     device = next((each for each in list_devices(request) if session_id and session_id in (each.id, each.item_key)), None)
-    own = browser.session_of(request)
+    own = Visit(request).current
     if device is None:
         return False
     if own is not None and own.id == device.id:

@@ -2,32 +2,27 @@
 
 import logging
 import sys
-import time
 from http import HTTPStatus
-from typing import Any, Callable, Optional, Tuple
+from typing import Any, Callable, Optional
 
 from django.conf import settings
 from django.contrib.sessions import middleware
 from django.contrib.sessions.exceptions import SessionInterrupted
-from django.core.handlers.asgi import ASGIRequest
 from django.core.handlers.exception import response_for_exception
 from django.core.signals import got_request_exception
-from django.db import DatabaseError, InterfaceError, connections
 from django.dispatch import receiver
 from django.http import HttpRequest, HttpResponse
 from django.utils.cache import patch_vary_headers
 
-from ._site import guards
 from ._site.conf import setting
-from ._site.requests import authorization
-from ._token_sessions import browser, owner, responses
-from ._token_sessions.state import state_of
+from ._site.requests import authorization, state_of
+from ._token_sessions import owner, responses
+from ._token_sessions.visit import Visit
 from .client import HoldfastError, ImpersonatedError, SessionInvalidError, reports
 from .client.browser.requirements import IMPERSONATED, Refusal
 from .client.errors import is_outage, is_rejection
-from .models import UserSession
 from .services import SessionService
-from .sessions import SessionStore, ending
+from .sessions import SessionStore, ending, outcome_of
 
 try:
     from asgiref.sync import iscoroutinefunction
@@ -46,63 +41,25 @@ class LazyUserSession:
     def __get__(self, request: Optional[HttpRequest], _: Any = None) -> Any:
         if request is None:
             return self
-        if state_of(request).arrived is None:
+        if Visit(request).arrived is None:
             raise AttributeError("user_session needs django_holdfast.middleware.SessionMiddleware in MIDDLEWARE")
-        session, error = state_of(request).found or find(request)
-        if error is not None:
-            state_of(request).found = None, error  # Django's error mail would otherwise wait for the cluster again
-            raise error
-        token, from_cookie = browser.token_of(request)
-        if session and from_cookie and session.token != token:  # an imported token was exchanged for a new one
-            browser.give(request, session)
-        if session is None and browser.is_acting(request):
-            browser.take_away(request)
-        request.user_session = session
-        return session
-
-
-def find(request: HttpRequest) -> Tuple[Optional[UserSession], Optional[HoldfastError]]:
-    """Returns the session of a request, or the error during an outage."""
-    token, _ = browser.token_of(request)
-    try:
-        session = SessionService.validate_session(token, request=request) if token else None
-    except HoldfastError as error:
-        if not is_outage(error):
-            raise
-        return None, error
-    # After an impersonation, only reads fall back to the staff member, because a write was meant for the customer's
-    # account. Reads keep the cookie, or a page that polls would let that write through.
-    if session is None and browser.is_acting(request) and request.method in ("GET", "HEAD", "OPTIONS"):
-        browser.stop_acting(request)
-        return find(request)
-    return session, None
-
-
-def _find_ahead(request: HttpRequest) -> Tuple[Optional[UserSession], Optional[Exception]]:
-    """Like ``find``, for a view that may need no database. A stream would otherwise hold a connection until it ends."""
-    unused = [each for each in connections.all() if each.connection is None]
-    try:
-        return find(request)
-    except (DatabaseError, InterfaceError) as error:
-        return None, error
-    finally:
-        for each in unused:
-            if isinstance(request, ASGIRequest):  # no later request reuses its connection, whatever CONN_MAX_AGE says
-                each.close()
-            else:
-                each.close_if_unusable_or_obsolete()
+        return Visit(request).session(SessionService.validate_session)
 
 
 HttpRequest.user_session = LazyUserSession()
+
+
+class _Outage:
+    error: Optional[BaseException] = None
 
 
 @receiver(got_request_exception)
 def _note_outage(request: Optional[HttpRequest] = None, **_: Any) -> None:
     """Notes an outage that another middleware has met. Django calls ``process_exception`` only for errors of views."""
     error = sys.exc_info()[1]
-    if is_outage(error) and request is not None and state_of(request).arrived is not None:
+    if is_outage(error) and request is not None and Visit(request).arrived is not None:
         # Django's error page may use the session. This empty one is never saved.
-        state_of(request).outage, request.session = error, type(request.session)()
+        state_of(request, _Outage).error, request.session = error, type(request.session)()
 
 
 class SessionMiddleware(middleware.SessionMiddleware):
@@ -122,20 +79,16 @@ class SessionMiddleware(middleware.SessionMiddleware):
         names = settings.SESSION_COOKIE_NAME, setting("IMPORTED_COOKIE")
         in_header = authorization(request).rpartition(" ")[2]
         reports.other_secrets.set((in_header, *(request.COOKIES.get(name, "") for name in names)))
-        state_of(request).arrived = time.monotonic()
+        Visit(request).begin(on_change=owner.follow)
         request.session.may_fail_to_save = True
         if isinstance(request.session, SessionStore):
             request.session._request = request
         owner.watch(request)
 
     def process_view(self, request: HttpRequest, view: Callable[..., Any], *_: Any) -> None:
-        state = state_of(request)
-        state.survives_logout = False  # the view's logout() also ends a middleware's new session
-        # An asynchronous view cannot wait for the cluster when it reads request.user_session, so read the session now.
-        if iscoroutinefunction(view) and "user_session" not in vars(request):
-            was_used = guards.has_used_token(request)
-            state.found = _find_ahead(request)
-            guards.note_token(request, was_used)  # the view may be public
+        Visit(request).begin_view()
+        if iscoroutinefunction(view):
+            Visit(request).read_ahead(SessionService.validate_session)
 
     def process_exception(self, request, exception):
         if is_outage(exception):
@@ -156,35 +109,29 @@ class SessionMiddleware(middleware.SessionMiddleware):
         # of an outage or because the session has ended, ignore the error. If another request has changed the session's
         # key, set no cookie. An error response still gets a rotated token, because the old token no longer works.
         was_used = getattr(getattr(request, "session", None), "accessed", False)  # the save sets it too
-        state_of(request).is_saving = True
-        if response.status_code < 500:
-            owner.note(request)
+        owner.before_save(request, has_failed=response.status_code >= 500)
         try:
-            outage = state_of(request).outage
+            outage = state_of(request, _Outage).error
             response = unavailable(outage) if outage else super().process_response(request, response)
         except HoldfastError as error:
             if error.code == "session_limit":
                 response = self.process_exception(request, error)
             elif not is_outage(error):
                 raise
-            elif request.session.modified or getattr(request.session, "_has_changed", was_used):
-                response = unavailable(error)  # other engines can't tell whether a nested value has changed
+            elif request.session.modified or outcome_of(request.session).has_changed(was_used):
+                response = unavailable(error)
             else:
                 logger.warning("a session was not extended: %s", error)
         except SessionInterrupted as error:
-            if not getattr(request.session, "renewed", False) and _may_have_changed(request.session):
-                if not state_of(request).changes_cookie:
+            outcome = outcome_of(request.session)
+            if not outcome.was_renewed and (request.session.modified or outcome.has_changed(True)):
+                if not Visit(request).changes_cookie:
                     raise  # as Django does, unless the response must carry a token's cookie
                 response = response_for_exception(request, error)
         if was_used:
             patch_vary_headers(response, ("Cookie",))  # newer releases of Django skip this if the save fails
         responses.finish(request, response)
         return response
-
-
-def _may_have_changed(session: Any) -> bool:
-    """Reports whether a failed save may lose data. Other engines can't tell whether a nested value has changed."""
-    return session.modified or getattr(session, "_has_changed", True)
 
 
 def unavailable(error):

@@ -9,7 +9,8 @@ from django.conf import settings
 from django.http import HttpRequest, HttpResponse
 from django.test import Client, RequestFactory, TestCase, override_settings
 from django_holdfast._site.conf import get_holdfast
-from django_holdfast._token_sessions import browser, imported, operations
+from django_holdfast._token_sessions import imported, operations
+from django_holdfast._token_sessions.visit import Visit
 from django_holdfast.client import HoldfastError, UnavailableError
 from django_holdfast.middleware import SessionMiddleware
 from django_holdfast.models import UserSession
@@ -219,6 +220,6 @@ class ImpersonationTests(SharedTestCase):
             self.assertEqual([is_live(own), is_live(acting)], [False, False])
 
     def test_a_rotated_token_leaves_the_staff_members_cookie(self) -> None:
-        response = self.run_view("POST", lambda request: browser.give(request, self.acting))
+        response = self.run_view("POST", lambda request: Visit(request).rotated(self.acting))
         self.assertEqual(cookies_set(response), {"holdfast-acting": self.acting.token})
         self.assertIn("no-cache", response["Cache-Control"])

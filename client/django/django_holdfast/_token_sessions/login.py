@@ -15,11 +15,11 @@ from .._site.addresses import described
 from .._site.requests import plain
 from ..client import creating
 from ..models import UserSession
-from . import browser, cookies, operations, passwords
+from . import operations, passwords
 from .operations import TOKEN
 from .origins import other_site
 from .repeated import begin_once, was_replaced
-from .state import state_of
+from .visit import Visit
 
 logger = logging.getLogger("django_holdfast")
 
@@ -39,49 +39,45 @@ def begin(
         body["tenant_id"] = operations.tenant(body["tenant_id"])
     if request is None:
         return operations.create(user, body, {})
-    headers, unwrapped, state = described(request), plain(request), state_of(request)
+    headers, unwrapped, visit = described(request), plain(request), Visit(request)
     origin = other_site(unwrapped)
     if origin is not None:
         logger.warning("a login from a page of %s got no cookie: its origin is not in CSRF_TRUSTED_ORIGINS", origin)
         return operations.create(user, body, headers)
-    browser.stop_acting(unwrapped)  # the login replaces the staff member's session, which ends the impersonation
-    shown = browser.shown_before_login(unwrapped)
-    if user is None and was_replaced(shown, state.arrived):
+    visit.stop_acting()  # the login replaces the staff member's session, which ends the impersonation
+    shown = visit.shown()
+    if user is None and was_replaced(shown, visit.arrived):
         session = operations.create(user, body, headers)
-        browser.lend(request, session)
+        visit.lend(session)
         return session
     # If a browser repeats a login, it gets the same session again. But an anonymous login always gets a new session. It
     # needs no password, so anybody who knows the browser's old token could repeat it to get the new token.
     if shown and user is not None:
         session = begin_once(
-            shown, body, lambda: replace(user, body, headers, request), lambda token: logged_in(token, headers)
+            shown, body, lambda: _replace(user, body, headers, visit), lambda token: _recent(token, headers)
         )
     else:
-        session = replace(user, body, headers, request)
-    state.survives_logout = True  # a logout() later in this view must not end the new session
+        session = _replace(user, body, headers, visit)
     session.remember = body.get("remember")  # an old cluster doesn't store it
-    browser.give(request, session)
-    state.has_logged_in = True
+    visit.logged_in(session)
     if user is not None or "CSRF_COOKIE" not in unwrapped.META:  # a guest's open forms stay valid
         rotate_token(unwrapped)  # gives the browser a new CSRF token, as Django's own login does
     return session
 
 
-def replace(user: Any, body: dict[str, Any], headers: dict[str, Any], request: HttpRequest) -> UserSession:
+def _replace(user: Any, body: dict[str, Any], headers: dict[str, Any], visit: Visit) -> UserSession:
     """Creates a session, and ends the browser's old one."""
-    old, shown = browser.session_of(request), browser.shown_before_login(request)
-    if shown:
-        state_of(request).replaced = old
+    old, shown = visit.plan_login(), visit.shown()
     if old is not None and old.user_id in (None, body["user_id"]):
         headers = {**headers, "Holdfast-Session": old.token}
     elif old is not None:  # create() cannot replace the session of another user, so end that session first
         operations.end(old)
     elif user is not None and TOKEN.fullmatch(shown) and operations.read(shown, {"Holdfast-Touch": "no"}):
-        end_barred(request)
+        operations.end(visit.barred_token())
     return operations.create(user, body, headers)
 
 
-def logged_in(token: str, headers: dict[str, Any]) -> UserSession | None:
+def _recent(token: str, headers: dict[str, Any]) -> UserSession | None:
     """Returns the session of a recent login, or None if it has ended. The read is strong, because another node may have
     created the session.
     """
@@ -98,22 +94,3 @@ def signal_login(user: Model, request: HttpRequest | None) -> None:
     for receiver, outcome in user_logged_in.send_robust(sender=user.__class__, request=None, user=user):
         if isinstance(outcome, Exception):
             logger.warning("%r failed for a login without a request: %r", receiver, outcome)
-
-
-def end_barred(request: HttpRequest) -> None:
-    """Ends the session of a request whose user is inactive. It would otherwise work again after a reactivation."""
-    token, _ = browser.token_of(request)
-    if TOKEN.fullmatch(token) and hasattr(plain(request), "user_session") and not browser.session_of(request):
-        operations.end(token)
-
-
-def end_others(request: HttpRequest) -> None:
-    """Ends the sessions of the browser's other cookies.
-
-    These cookies may belong to another domain or path, and cannot be deleted here. If their sessions continued, the
-    browser would still be logged in with one of them.
-    """
-    if not browser.token_of(request)[1] or cookies.acting(request):
-        return
-    for token in cookies.others(request):
-        operations.end(token)

@@ -16,13 +16,19 @@ from django.contrib.auth import SESSION_KEY
 from django.contrib.sessions.backends.base import UpdateError
 from django.http import HttpRequest
 
+from .._site.requests import state_of
 from ..client import HoldfastError
-from . import browser, cookies
-from .state import state_of
+from . import cookies
+from .visit import Visit
 
 OWNER = "_holdfast_owner"  # the entry with the user's ID, and whether their token was in a cookie
 
 _SAMESITE = ("strict", "lax", "none")  # from the narrowest to the widest
+
+
+class _Owner:
+    hidden_key: str | None = None  # of a stored session that the request doesn't get, because it's another user's
+    is_saving = False  # whether the view has returned, and the middleware saves the session
 
 
 class _Wrapped:
@@ -40,7 +46,6 @@ class _Wrapped:
 
 def watch(request: HttpRequest) -> None:
     """Checks the owner of ``request.session`` when the session is loaded."""
-    state_of(request).on_change = _follow
     wrappers: dict[str, Callable[..., Any]] = {"load": _load, "aload": _aload, "flush": _flush, "aflush": _flush}
     wrappers.update(save=_save, asave=_asave)
     for name, wrapper in wrappers.items():
@@ -72,20 +77,24 @@ async def _asave(_request: HttpRequest, session: Any, _own: Callable[..., Any], 
 
 def _flush(request: HttpRequest, session: Any, flush: Callable[[], Any]) -> Any:
     """Makes ``flush()``, and so Django's ``logout()``, delete a hidden session too."""
-    state = state_of(request)
+    state = state_of(request, _Owner)
     session._session_key, state.hidden_key = session.session_key or state.hidden_key, None
     return flush()
 
 
-def _follow(request: HttpRequest) -> None:
+def follow(request: HttpRequest) -> None:
     """Checks the owner again after the request's user has changed."""
     session = getattr(request, "session", None)
     if _is_anothers(request, getattr(session, "_session_cache", {})):
         _hide(request, session)
 
 
+def is_hidden(request: HttpRequest) -> bool:
+    return bool(state_of(request, _Owner).hidden_key)
+
+
 def _hide(request: HttpRequest, session: Any) -> None:
-    state = state_of(request)
+    state = state_of(request, _Owner)
     state.hidden_key = session.session_key
     session._session_key, session._session_cache, session.modified = None, {}, False
     if state.is_saving:  # SESSION_SAVE_EVERY_REQUEST would store the empty session under a new key
@@ -103,7 +112,7 @@ def _is_anothers(request: HttpRequest, data: dict[str, Any]) -> bool:
 
 def _has_token(request: HttpRequest) -> bool:
     """Reports whether the request has sent a token, or its response changes the token's cookie."""
-    return state_of(request).changes_cookie or bool(browser.token_of(request)[0])
+    return Visit(request).changes_cookie or bool(Visit(request).token()[0])
 
 
 def _token_goes_everywhere() -> bool:
@@ -119,20 +128,21 @@ def _token_goes_everywhere() -> bool:
 
 
 def _user_id(request: HttpRequest) -> str | None:
-    session = browser.session_of(request)
+    session = Visit(request).current
     return None if session is None else session.user_id
 
 
-def note(request: HttpRequest) -> None:
-    """Notes the token's user as the owner of a session that the request has used."""
+def before_save(request: HttpRequest, has_failed: bool) -> None:
+    """Notes the token's user as the owner of a session that a successful request has used."""
+    state_of(request, _Owner).is_saving = True
     data = getattr(getattr(request, "session", None), "_session_cache", None)
-    if not data or OWNER in data or SESSION_KEY in data or not _has_token(request):
+    if has_failed or not data or OWNER in data or SESSION_KEY in data or not _has_token(request):
         return
     with suppress(HoldfastError, UpdateError):  # the next request tries again
         user_id = _user_id(request)
         if user_id is not None:
-            token, is_from_cookie = browser.token_of(request)
-            _store(request.session, [user_id, is_from_cookie and bool(token or state_of(request).cookie)])
+            token, is_from_cookie = Visit(request).token()
+            _store(request.session, [user_id, is_from_cookie and bool(token or Visit(request).cookie)])
 
 
 def _store(session: Any, owner: list[Any]) -> None:

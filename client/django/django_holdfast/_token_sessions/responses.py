@@ -16,19 +16,22 @@ from ..client import HoldfastError
 from ..client.browser.cookies import NOT_CACHED, merged, private
 from ..client.browser.requirements import Refusal
 from ..models import UserSession
-from . import browser, cookies, operations
-from .state import state_of
+from ..sessions import outcome_of
+from . import cookies, operations, owner
+from .visit import Visit
 
 logger = logging.getLogger("django_holdfast")
 
 
 def finish(request: HttpRequest, response: HttpResponse) -> None:
     """Sets the cookies of both sessions, and the headers that tell caches about them."""
+    visit = Visit(request)
     _decide_key(request, response)
     if response.status_code >= 500:
         _withhold_login(request)
     # A session that has ended elsewhere keeps its cookie, because a deletion could undo a concurrent login.
-    browser.set_cookie(request, response)
+    if visit.changes_cookie:
+        _send_token(request, response, visit.cookie)
     cookies.partition(response)
     if settings.SESSION_COOKIE_NAME in response.cookies:
         # Django before 5.2.14 omits ``Vary: Cookie`` with SESSION_SAVE_EVERY_REQUEST. A cache could then send the
@@ -38,19 +41,19 @@ def finish(request: HttpRequest, response: HttpResponse) -> None:
         response["Cache-Control"] = merged([response.get("Cache-Control", "")], NOT_CACHED)
     if guards.has_used_token(request):
         patch_vary_headers(response, guards.TOKEN_HEADERS)
-        if browser.token_of(request)[0] or state_of(request).changes_cookie:  # other visitors may share their pages
+        if visit.token()[0] or visit.changes_cookie:  # other visitors may share their pages
             response["Cache-Control"] = private([response.get("Cache-Control", "")])
 
 
 def _decide_key(request: HttpRequest, response: HttpResponse) -> None:
     """Corrects Django's decision about the cookie of ``request.session``."""
-    session = getattr(request, "session", None)
+    outcome = outcome_of(getattr(request, "session", None))
     has_failed = response.status_code >= 500 or response.status_code == HTTPStatus.CONFLICT  # the session limit
-    if getattr(session, "_ended_with_old_id", False):
+    if outcome.has_ended:
         response.cookies.pop(settings.SESSION_COOKIE_NAME, None)  # a deletion could undo a concurrent login
-    elif state_of(request).hidden_key and request.session.is_empty():
+    elif owner.is_hidden(request) and request.session.is_empty():
         response.cookies.pop(settings.SESSION_COOKIE_NAME, None)  # its owner may just have logged in
-    elif has_failed and getattr(session, "_has_only_moved", False):
+    elif has_failed and outcome.has_only_moved:
         _send_key(request, response)
 
 
@@ -59,12 +62,8 @@ def _withhold_login(request: HttpRequest) -> None:
 
     The old token no longer works. So a user who was logged in gets the new one, and a guest gets their data back.
     """
-    state = state_of(request)
-    old, new = state.replaced, state.cookie
-    if not new or not state.has_logged_in or old and old.user_id == new.user_id:
-        return
-    state.changes_cookie, state.cookie = False, None
-    if not browser.token_of(request)[0]:  # with a token, a double click may have received the same session
+    new, old = Visit(request).withhold_login()
+    if new and not Visit(request).token()[0]:  # with a token, a double click may have received the same session
         with suppress(HoldfastError):
             operations.end(new)  # it would count toward the session limit
     if old and old.user_id is None and old.data:
@@ -76,9 +75,18 @@ def _restore_guest(request: HttpRequest, old: UserSession) -> None:
     body["absolute_timeout"] = operations.duration(old.absolute_expires_at - old.created_at)
     body["idle_timeout"] = operations.duration(old.idle_expires_at and old.idle_expires_at - old.last_active_at)
     try:
-        browser.give(request, operations.create(None, body, described(request)))
+        Visit(request).rotated(operations.create(None, body, described(request)))
     except HoldfastError as error:
         logger.warning("a guest's data was lost after a failed login: %s", error)
+
+
+def _send_token(request: HttpRequest, response: HttpResponse, session: UserSession | None) -> None:
+    """Sets the cookie of a token session, or deletes it."""
+    if session is None:
+        cookies.write(request, response, "", 0)
+    else:  # it was created or refreshed just now, so ``last_active_at`` is the time. This machine's clock may be wrong.
+        age = session.absolute_expires_at - session.last_active_at
+        cookies.write(request, response, session.token or "", int(age.total_seconds()), session.remember)
 
 
 def _send_key(request: HttpRequest, response: HttpResponse) -> None:

@@ -12,7 +12,8 @@ from .._site.conf import get_holdfast, setting
 from ..client import ImpersonatedError, SessionInvalidError, creating
 from ..client.browser.requirements import IMPERSONATED, Duration
 from ..models import AnySession, UserSession
-from . import browser, operations, passwords
+from . import operations, passwords
+from .visit import Visit
 
 
 def step_up(
@@ -32,7 +33,7 @@ def step_up(
     except SessionInvalidError:
         return None
     if request is not None:
-        browser.give(request, stepped)
+        Visit(request).rotated(stepped)
     return operations.renewed(session, stepped)
 
 

@@ -27,7 +27,7 @@ from contextlib import suppress
 from hashlib import sha256
 from math import inf
 from time import monotonic
-from typing import Any, Dict, Iterable, Iterator, Optional, Set, Tuple
+from typing import Any, Callable, Dict, Iterable, Iterator, NamedTuple, Optional, Set, Tuple
 from urllib.parse import urlencode
 
 from asgiref.sync import sync_to_async
@@ -68,6 +68,21 @@ logger = logging.getLogger("django_holdfast")
 
 class _LoginEnded(UpdateError, SessionInterrupted):
     """Causes status 400, whether the middleware or a view has called ``save()``."""
+
+
+class Outcome(NamedTuple):
+    """What a request has done to its session. The defaults stand for other engines."""
+
+    was_renewed: bool = False  # whether another request has replaced its key
+    has_ended: bool = False  # whether this request has ended the stored login by changing its user's ID
+    has_only_moved: bool = False  # whether it has moved the session to a new key, and has stored no other login there
+    # Whether the data differs from what was read: ``modified`` misses a change inside a list or a dict. Other engines
+    # can't tell, and return the argument.
+    has_changed: Callable[[bool], bool] = bool
+
+
+def outcome_of(session: Any) -> Outcome:
+    return session._outcome() if isinstance(session, SessionStore) else Outcome()
 
 
 def get_items():
@@ -237,10 +252,12 @@ class SessionStore(SessionBase):
     def modified(self, value: bool) -> None:
         self._modified = value
 
-    @property
-    def _has_changed(self) -> bool:
-        """Whether the data differs from what was read. ``modified`` misses a change inside a list or a dict."""
-        return self._loaded is not None and self.decode(self._loaded) != self._session
+    def _outcome(self) -> Outcome:
+        def has_changed(_: bool) -> bool:
+            return self._loaded is not None and self.decode(self._loaded) != self._session
+
+        has_only_moved = self._cycled == (self.session_key, self._login)
+        return Outcome(self.renewed, self._ended_with_old_id, has_only_moved, has_changed)
 
     @property
     def _ended_with_old_id(self) -> bool:
@@ -492,11 +509,6 @@ class SessionStore(SessionBase):
             self.create()
         else:
             self._cycled = self.session_key, login
-
-    @property
-    def _has_only_moved(self) -> bool:
-        """Whether this request has moved the stored session to a new key, and has stored no other login there."""
-        return self._cycled == (self.session_key, self._login)
 
     def _move_from(self, old: str, data: Dict[str, Any]) -> bool:
         """Moves the stored session to a new key. Returns False, and leaves no new key, if the session has ended."""
