@@ -8,7 +8,7 @@ from django.test import RequestFactory, TestCase, override_settings
 from rest_framework.test import APIClient
 
 from django_holdfast._checks import check_settings
-from django_holdfast.client import creating
+from django_holdfast.client import transport
 from django_holdfast._token_sessions.cookies import cookie_settings, tokens
 from django_holdfast.services import SessionService
 
@@ -45,9 +45,9 @@ class CookieTests(TestCase):
             (True, {}, "holdfast={0}; __Host-holdfast={0}", 0),
             (True, {}, "holdfast=junk", 0),
         ):
-            creating.warn_once.cache_clear()
+            transport.warn_once.cache_clear()
             with self.subTest(sent), with_cookie(**cookie), override_settings(SESSION_COOKIE_SECURE=secure):
-                with mock.patch.object(creating.logger, "warning") as warning:
+                with mock.patch.object(transport.logger, "warning") as warning:
                     for token in self.tokens:
                         self.see(sent.format(token))
                 self.assertEqual(str(warning.mock_calls).count("change SESSION_COOKIE_SECURE"), count)

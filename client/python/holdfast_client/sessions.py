@@ -52,11 +52,10 @@ class Sessions:
         keys in ``carry`` are copied from it. A timeout is a text such as "30m", or a number of seconds.
 
         ``remember`` is the user's choice whether the cookie outlives the browser. ``writable_keys`` are the only fields
-        of the data that the user may write, and need feature level 6. ``browser_writable`` is the default for them,
-        which is left out below that level.
+        of the data that the user may write. ``browser_writable`` is the default for them.
 
         ``app`` is the application that the session opens behind forward authentication, which passes ``email``,
-        ``groups``, and the login ``name`` on to it. ``name`` needs feature level 7.
+        ``groups``, and the login ``name`` on to it.
         """
         body: Dict[str, Any] = {
             "user_id": user_id,

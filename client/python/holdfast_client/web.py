@@ -67,8 +67,7 @@ class Site:
     redirected if a page needs a login. Without it, they get status 401.
 
     ``browser_writable`` lists the only fields of a session's data that its user may write, through a node or with
-    ``from_browser``. New sessions store the list, once the cluster is at feature level 6. Default: the nodes'
-    ``--writable-keys``, or else none.
+    ``from_browser``. New sessions store the list. Default: the nodes' ``--writable-keys``, or else none.
     """
 
     def __init__(
@@ -240,7 +239,7 @@ class Session:
         ``auth`` describes the login, for example ``{"acr": "aal2"}``. A double click on "Log in" creates one session.
 
         ``remember`` is the user's choice whether the cookie outlives the browser. It doesn't change the timeouts.
-        ``writable_keys`` replaces the site's ``browser_writable`` for this session, and needs feature level 6.
+        ``writable_keys`` replaces the site's ``browser_writable`` for this session.
         ``app``, ``email``, ``groups``, and the login ``name`` are for forward authentication.
         """
         self._expect_new_token()
@@ -257,7 +256,7 @@ class Session:
             "writable_keys": None if writable_keys is None else creating.names(writable_keys),
             "browser_writable": self._site.browser_writable,
         }
-        if app or email or groups:  # otherwise, servers with an older release wouldn't recognize a repeated login
+        if app or email or groups:  # the fields identify a repeated login, so they must stay the same during a deploy
             login.update(app=app, email=email, groups=creating.names(groups or ()))
         if name:  # separately, for the same reason
             login["name"] = name
@@ -277,7 +276,7 @@ class Session:
         else:
             created = create()
         self._is_late = is_late
-        return self._keep(created, remember)
+        return self._keep(created)
 
     @_for_framework
     def update(
@@ -436,14 +435,11 @@ class Session:
         about = {"Holdfast-Client-IP": address, "Holdfast-Client-User-Agent": agent.strip(), "Holdfast-Index": index}
         return {name: value for name, value in about.items() if value}
 
-    def _keep(self, changed: UserSession, remember: Optional[bool] = None) -> UserSession:
-        """Stores the state of the session after a write, and sets the cookies. An old cluster doesn't store
-        ``remember``.
-        """
+    def _keep(self, changed: UserSession) -> UserSession:
+        """Stores the state of the session after a write, and sets the cookies."""
         if changed.token != self._token:
             self._token = changed.token
-            remember = changed.remember if remember is None else remember
-            self._set(self._site.cookie.name, changed.token, changed.lifetime, remember)
+            self._set(self._site.cookie.name, changed.token, changed.lifetime, changed.remember)
             self._forget_former()
             self._warn_of_http()
         self._current, self.is_read = changed, True

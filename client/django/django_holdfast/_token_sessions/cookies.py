@@ -15,7 +15,7 @@ from django.http import HttpRequest, HttpResponse
 from .._site.conf import setting
 from ..client.browser import cookies
 from ..client.browser.cookies import CookieSettings
-from ..client.creating import warn_once
+from ..client.transport import warn_once
 
 
 def cookie_settings() -> CookieSettings:

@@ -58,7 +58,6 @@ def begin(
         )
     else:
         session = _replace(user, body, headers, visit)
-    session.remember = body.get("remember")  # an old cluster doesn't store it
     visit.logged_in(session)
     if user is not None or "CSRF_COOKIE" not in unwrapped.META:  # a guest's open forms stay valid
         rotate_token(unwrapped)  # gives the browser a new CSRF token, as Django's own login does

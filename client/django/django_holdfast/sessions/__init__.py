@@ -16,7 +16,7 @@ session. If they arrived before the login's response, or within five seconds of 
 cookie, which would overwrite the login's. Later ones start a new session, because the browser has missed that response.
 
 A linked login moves to its new key in one command, which the cluster rejects if the login has ended. For any other
-session, and below feature level 9, the marker replaces the value under the old key, and keeps its owner. It then shows
+session, the marker replaces the value under the old key, and keeps its owner. It then shows
 that the session has not ended, so a concurrent request, as after a double click, can change the key too. All other
 markers are under a name of their own, have no owner, and prove nothing.
 """

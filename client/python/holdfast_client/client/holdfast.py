@@ -140,7 +140,7 @@ class Holdfast:
             except UnavailableError:
                 raise
             except HoldfastError:
-                pass  # a proxy or an older node may reject only batches
+                pass  # a proxy may reject only batches
         answers: List[Optional[Answer]] = []
         for (path, own), result in zip(calls, results):
             if result and result["status"] < 300:

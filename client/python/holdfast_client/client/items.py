@@ -1,11 +1,9 @@
 """Values under keys that the application chooses, for example for session stores."""
 
 import json
-import logging
 import math
 import re
 from base64 import b64encode
-from functools import lru_cache
 from itertools import takewhile
 from typing import Any, Dict, Iterator, List, Optional, Tuple
 from urllib.parse import quote
@@ -14,7 +12,7 @@ from .errors import OMITTED, HoldfastError, NotFoundError, VersionConflictError,
 from .node import Answer
 
 LONGEST = 400 * 24 * 3600  # maximum lifetime of an item in seconds; browsers have the same limit for cookies
-LARGEST = 512 * 1024  # maximum size of a value in bytes; below feature level 9, nodes accept only 64 KiB
+LARGEST = 512 * 1024  # maximum size of a value in bytes
 
 
 class Item:
@@ -48,13 +46,6 @@ def owned(owner: Optional[str]) -> Tuple[Dict[str, bytes], Dict[str, str]]:
 def whole(text: Optional[str]) -> str:
     """Replaces unpaired surrogates, which cannot be encoded, by U+FFFD. Returns "" for None."""
     return (text or "").encode("utf-16-le", "surrogatepass").decode("utf-16-le", "replace")
-
-
-@lru_cache(maxsize=None)
-def _warn_unlinked() -> None:
-    logging.getLogger("django_holdfast").warning(
-        "logins work, but Holdfast can't link them to sessions yet: upgrade all nodes, and then adopt the logins"
-    )
 
 
 class Items:
@@ -127,12 +118,9 @@ class Items:
             headers["If-None-Match"] = "*"
         header, query = owned(owner)
         try:
-            answer = self._holdfast.write("PUT", self._at(key), value, {**headers, **header, **(login or {})}, query=query)
+            return self._holdfast.write("PUT", self._at(key), value, {**headers, **header, **(login or {})}, query=query)
         except VersionConflictError:
             return None
-        if login and not answer.headers.get("Holdfast-Session-Id"):
-            _warn_unlinked()
-        return answer
 
     def link(self, key: str, login: Dict[str, Any], *, if_match: str) -> bool:
         """Links an item to a session, unless its ETag has changed. Returns whether a session was created."""

@@ -104,10 +104,8 @@ class Node:
         # Pairs of a connection and the time of its last use, the latest on the right.
         self._idle: Deque[Tuple[http.client.HTTPConnection, float]] = deque()
 
-    def exchange(self, request, patience) -> Answer:
-        """Sends a request and returns the response. ``patience`` is a Patience, or a number of seconds."""
-        if not isinstance(patience, Patience):
-            patience = Patience(patience)
+    def exchange(self, request, patience: Patience) -> Answer:
+        """Sends a request and returns the response."""
         kept = self.take()
         if kept is not None:
             try:

@@ -10,7 +10,7 @@ import socket
 import threading
 import time
 from contextvars import ContextVar
-from functools import partial
+from functools import lru_cache, partial
 from itertools import chain, repeat
 from typing import Dict, Optional, Set
 
@@ -24,7 +24,6 @@ SILENCE = 1.0  # seconds without a response after which a call logs that it wait
 
 # The first attempts of a call may end early if another node seems to work. Later ones get the whole timeout.
 HASTY_ATTEMPTS = 2
-HASTY_TIME = OVERDUE_TIME  # the earliest that they end
 # A node that has sent nothing for this long gets a probe. It's silent if it then sends nothing for as long again.
 PROBE_TIME = 0.5
 # A node seems busy if it rejects a save as overloaded, or fails it after BUSY_TIME for a reason other than an election.
@@ -49,6 +48,11 @@ SAVES = re.compile(r"PATCH /api/|PUT /api/items/|POST /api/.*/(create|increment)
 QUEUED: "ContextVar[float]" = ContextVar("queued", default=math.inf)
 
 logger = logging.getLogger(__name__.partition(".")[0])  # named after the package that is installed
+
+
+@lru_cache(maxsize=None)
+def warn_once(message: str) -> None:
+    logger.warning("%s", message)
 
 
 class Request:
@@ -186,7 +190,7 @@ class Transport:
         """
         now = time.monotonic()
         silent = self._ignores_probe(node)
-        if now - began < HASTY_TIME:
+        if now - began < OVERDUE_TIME:
             return False
         node.left = now  # new calls try another node, and so provide evidence
         overtaken = self._quick.get(request.kind, -math.inf) - began >= 2 * SLOW_ANSWER
@@ -264,7 +268,7 @@ class Transport:
 
     def _recheck(self, node) -> None:
         try:
-            ready = node.exchange(Request("GET", "/readyz", {}), READY_TIME).status < 500
+            ready = node.exchange(Request("GET", "/readyz", {}), Patience(READY_TIME)).status < 500
         except (OSError, http.client.HTTPException):
             ready = False
         node.failed = 0.0 if ready else time.monotonic()

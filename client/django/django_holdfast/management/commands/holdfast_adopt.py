@@ -34,8 +34,6 @@ class Command(BaseCommand):
             linked = (login for login in logins() if login.item.session_id)
             profiles = ((login, users.profile_of(login.user)) for login in linked)
             updated = sum(concurrently(update_profile, profiles, AT_ONCE)) if setting("PROFILE") else 0
-        except NotFoundError as error:
-            raise CommandError("the node can't link sessions: upgrade all nodes first") from error
         except HoldfastError as error:
             raise CommandError(str(error)) from error
         self.stdout.write(f"adopted {adopted} login(s)")

@@ -15,9 +15,9 @@ import time
 from hashlib import sha256
 from typing import Any, Callable, Dict, Optional, Protocol, TypeVar
 
-from ..creating import warn_once
 from ..errors import HoldfastError, UnavailableError
 from ..items import Items
+from ..transport import warn_once
 from .sealing import seal, unseal
 
 REPETITION = 60  # seconds in which an identical login by the same browser counts as a double click
