@@ -94,8 +94,7 @@ class PastedTests(SimpleTestCase):
             "as it is": (ONE + TWO).encode(),
             "with a mark": (ONE + TWO).encode("utf-8-sig"),
             "by Notepad": windows.encode("utf-8-sig"),
-            "by Notepad in UTF-16": windows.encode("utf-16"),
-            "joined without a line break": (ONE.strip() + TWO).encode(),
+            "two files with marks": ONE.encode("utf-8-sig") + TWO.encode("utf-8-sig"),
             "with text in another encoding": b"M\xfcller: " + ONE.encode() + TWO.encode(),
         }.items():
             with self.subTest(name), tempfile.NamedTemporaryFile() as file:
@@ -104,6 +103,11 @@ class PastedTests(SimpleTestCase):
                 found = authorities.context(file.name).get_ca_certs()
                 self.assertEqual([dict(each["subject"][0])["commonName"] for each in found], ["one", "two"])
 
-    def test_a_file_without_an_authority_is_refused(self):
-        with tempfile.NamedTemporaryFile() as file, self.assertRaises(OSError):
-            authorities.context(file.name)
+    def test_an_unreadable_file_is_refused_with_its_cause(self):
+        for saved, cause in ((b"", "PEM"), (ONE.encode("utf-16"), "UTF-16"), ((ONE.strip() + TWO).encode(), "line of its own")):
+            with self.subTest(cause), tempfile.NamedTemporaryFile() as file, self.assertRaisesRegex(OSError, cause):
+                file.write(saved)
+                file.flush()
+                authorities.context(file.name)
+        with self.assertRaisesRegex(FileNotFoundError, "missing.pem"):
+            authorities.context("missing.pem")
