@@ -80,7 +80,7 @@ class UserSession(Elsewhere):
     act = models.JSONField("impersonator", null=True, help_text="The staff member who acts for the user, and why.")
     is_current = models.BooleanField("this one", null=True)
 
-    token = None  # only set if the session is new, or was read by its token
+    token: Optional[str] = None  # only set if the session is new, or was read by its token
     writable_keys: Optional[List[str]] = None  # the only fields of the data that the user may write, if there is a list
     remember: Optional[bool] = None  # whether the cookie outlives the browser, if the login made a choice
     app: Optional[str] = None  # the application that the session opens behind forward authentication

@@ -14,10 +14,11 @@ from time import monotonic
 from typing import Dict, Iterable, NamedTuple, Optional, Tuple
 
 from ._site.conf import get_holdfast
-from ._token_sessions.operations import duration, whose
+from ._token_sessions.operations import whose
 from .client import HoldfastError, SessionInvalidError
 from .client.browser.requirements import Duration
 from .client.process import process_lock
+from .client.sessions import seconds
 from .models import AnySession, UserSession
 
 MOST_TOKENS = 10_000
@@ -43,7 +44,7 @@ class TokenSource:
     """
 
     def __init__(self, audience: str, *, lifetime: Duration = "5m", claims: Iterable[str] = ()) -> None:
-        self._body = {"audience": audience, "lifetime": duration(lifetime), "claims": list(claims)}
+        self._body = {"audience": audience, "lifetime": seconds(lifetime), "claims": list(claims)}
         self._lock = process_lock()
         self._kept: Dict[Key, Kept] = {}
 

@@ -328,7 +328,7 @@ class LockoutTests(SharedTestCase):
 
     def test_the_old_ids_sessions_end_even_if_listing_them_fails(self) -> None:
         user, session = new_user("unlisted"), frontend_login("unlisted")
-        failure = mock.patch.object(operations, "list_sessions", side_effect=UnavailableError("overloaded"))
+        failure = mock.patch.object(operations.Sessions, "list", side_effect=UnavailableError("overloaded"))
         with configured(USER_ID_FIELD="username"), failure, self.committed():
             user.username = "another"
             user.save()

@@ -19,7 +19,7 @@ from rest_framework.views import APIView
 
 from django_holdfast import decorators, permissions
 from django_holdfast.models import UserSession
-from django_holdfast._token_sessions.operations import duration
+from django_holdfast.client.sessions import seconds
 from django_holdfast.client import HoldfastError, UnavailableError
 from django_holdfast.middleware import SessionMiddleware
 from django_holdfast.client.browser.requirements import parse_duration
@@ -169,7 +169,7 @@ class RequirementTests(SimpleTestCase):
                 self.assertEqual(parse_duration(case["text"]), timedelta(seconds=case["seconds"]))
         for given in (900, timedelta(minutes=15)):
             self.assertEqual(parse_duration(given), timedelta(minutes=15))
-        self.assertEqual([duration(given) for given in ("15 min", 900.5, None)], ["900s", "900s", None])
+        self.assertEqual([seconds(given) for given in ("15 min", 900.5, None)], ["900s", "900s", None])
         for given in cases["invalid"]:
             with self.subTest(given), self.assertRaises(ValueError):
                 decorators.require_fresh(given)

@@ -28,7 +28,7 @@ from django_holdfast.middleware import SessionMiddleware
 from django_holdfast.models import UserSession
 from django_holdfast.services import SessionService
 from django_holdfast.sessions import SessionStore
-from django_holdfast._token_sessions.operations import just_now
+from django_holdfast.client.sessions import with_time
 
 from .runner import ClusterRunner, new_user
 from .test_shared import configured, cookies_set, frontend_login, is_live
@@ -384,7 +384,7 @@ class RestTests(TestCase):
         session = SessionService.create_session(self.ada)
         get_user_model().objects.all().delete()
         self.assertEqual(self.accepting(session), [])
-        self.assertIn("/fresh/", self.accepting(SessionService.create_session("visitor", auth=just_now())))
+        self.assertIn("/fresh/", self.accepting(SessionService.create_session("visitor", auth=with_time(None))))
 
     def test_a_user_whose_second_login_fails_stays_logged_in(self) -> None:
         self.browser.raise_request_exception = False

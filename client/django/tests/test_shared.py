@@ -8,7 +8,6 @@ from unittest import mock
 from django.conf import settings
 from django.http import HttpRequest, HttpResponse
 from django.test import Client, RequestFactory, TestCase, override_settings
-from django_holdfast._site.conf import get_holdfast
 from django_holdfast._token_sessions import imported, operations
 from django_holdfast._token_sessions.visit import Visit
 from django_holdfast.client import HoldfastError, UnavailableError
@@ -25,7 +24,7 @@ def configured(**changes: Any) -> Any:
 
 def frontend_login(user_id: Any) -> UserSession:
     """Creates a session as Next.js does, without Django's record of the password."""
-    return operations.found(get_holdfast().write("POST", operations.SESSIONS + "create/", {"user_id": str(user_id)}))
+    return operations.cluster()._create("create/", {"user_id": str(user_id)}, None, None)
 
 
 def is_live(session: UserSession) -> bool:

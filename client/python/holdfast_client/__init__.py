@@ -21,9 +21,8 @@ from .client import (
     VersionConflictError,
 )
 from .client.browser.cookies import CookieSettings
-from .holdfast import Holdfast
+from .holdfast import Holdfast, Sessions
 from .models import UserSession
-from .sessions import Sessions
 from .web import Site, return_path
 
 __version__ = "0.19.0"

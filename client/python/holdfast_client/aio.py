@@ -10,10 +10,10 @@ from . import direct
 from .client import Items, SessionInvalidError
 from .client.holdfast import successful
 from .client.process import PerProcess
+from .client.sessions import CURRENT, of
 from .client.transport import QUEUED, Transport
-from .holdfast import Holdfast
+from .holdfast import Holdfast, Sessions
 from .models import UserSession
-from .sessions import CURRENT, Sessions, found, of
 
 if TYPE_CHECKING:
     from typing_extensions import Concatenate, ParamSpec
@@ -55,7 +55,7 @@ async def read_session(holdfast: Holdfast, token: str, headers: Mapping[str, str
     if answer is None:
         answer = await in_thread(partial(transport.call_within, request, deadline - time.monotonic()))
     try:
-        return found(successful(answer), token)
+        return holdfast.sessions._found(successful(answer), token)
     except SessionInvalidError:
         return None
 
@@ -79,7 +79,7 @@ def threaded(method: "Callable[Concatenate[Any, P], T]") -> "Callable[Concatenat
 
 
 class AsyncSessions(Threaded[Sessions]):
-    """The sessions of a cluster: the methods of :class:`.sessions.Sessions` as coroutines."""
+    """The sessions of a cluster: the methods of :class:`.Sessions` as coroutines."""
 
     create = threaded(Sessions.create)
     get = threaded(Sessions.get)

@@ -1,9 +1,31 @@
 """The client of a cluster."""
 
-from typing import Iterable, Optional, Union
+import json
+from typing import Iterable, Mapping, Optional, Union
 
 from . import client
-from .sessions import Sessions
+from .client import NotFoundError, sessions
+from .models import UserSession
+
+
+class Sessions(sessions.Sessions[UserSession]):
+    """The sessions of a cluster. Each is named by its token, which the browser has in a cookie."""
+
+    def __init__(self, holdfast: client.Holdfast) -> None:
+        super().__init__(holdfast, UserSession.from_json)
+
+    def _get_again(self, known: UserSession, headers: Mapping[str, str]) -> Optional[UserSession]:
+        """Returns the present state of a session, or None if it has ended. Doesn't reset the idle timeout.
+
+        It reads by ID, because the token may have been replaced. So it keeps ``auth``: only the new token gets the
+        rights of a step-up.
+        """
+        try:
+            answer = self._client.read(f"{sessions.SESSIONS}by-id/{known.id}/", headers)
+        except NotFoundError:
+            return None
+        fields = {**json.loads(answer.body)["session"], "auth": known.auth, "is_current": known.is_current}
+        return UserSession.from_json(fields, known.token, answer.headers["Holdfast-Index"])
 
 
 class Holdfast(client.Holdfast):

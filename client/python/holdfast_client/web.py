@@ -12,7 +12,7 @@ from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Seque
 from urllib.parse import urlsplit
 
 from .aio import read_session
-from .client import HoldfastError, Items, NotFoundError, SessionInvalidError, creating
+from .client import HoldfastError, Items, NotFoundError, SessionInvalidError
 from .client.browser import cookies, repeated
 from .client.browser.addresses import client_address, parse_networks
 from .client.browser.cookies import CookieSettings
@@ -21,6 +21,7 @@ from .client.browser.requirements import Duration
 from .client.holdfast import KeyMissingError
 from .client.logindex import later
 from .client.pasted import pasted_id, pasted_key
+from .client.sessions import names
 from .holdfast import Holdfast
 from .models import UserSession
 from .responses import Converter, CrossOriginError, LoginCheck, LoginRequired, RequestRefused, WebRequest
@@ -89,7 +90,7 @@ class Site:
         if isinstance(trusted_proxies, str) or isinstance(trusted_origins, str):
             raise TypeError("trusted_proxies and trusted_origins are lists")
         self.login_path = login_path
-        self.browser_writable = None if browser_writable is None else creating.names(browser_writable)
+        self.browser_writable = None if browser_writable is None else names(browser_writable)
         self.trusted_proxies = parse_networks(tuple(trusted_proxies))
         self.trusted_origins = frozenset(origin.rstrip("/").lower() for origin in trusted_origins)
         self._holdfast = holdfast
@@ -248,16 +249,16 @@ class Session:
         login: Dict[str, Any] = {
             "data": data,
             "auth": auth,
-            "carry": creating.names(carry),
+            "carry": names(carry),
             "tenant_id": tenant_id,
             "idle_timeout": idle_timeout,
             "absolute_timeout": absolute_timeout,
             "remember": remember,
-            "writable_keys": None if writable_keys is None else creating.names(writable_keys),
+            "writable_keys": None if writable_keys is None else names(writable_keys),
             "browser_writable": self._site.browser_writable,
         }
         if app or email or groups:  # the fields identify a repeated login, so they must stay the same during a deploy
-            login.update(app=app, email=email, groups=creating.names(groups or ()))
+            login.update(app=app, email=email, groups=names(groups or ()))
         if name:  # separately, for the same reason
             login["name"] = name
 

@@ -21,8 +21,9 @@ from .._site import users
 from .._site.addresses import client_headers
 from .._site.conf import get_holdfast, setting
 from .._token_sessions import imported, operations, passwords
-from ..client import HoldfastError, Items, SessionLimitError, creating
+from ..client import HoldfastError, Items, SessionLimitError
 from ..client.bulk import MOST_ITEMS, OF_THE_ITEM, Row, parts
+from ..client.sessions import SESSIONS, names
 from ..models import UserSession
 from ..services import SessionService
 from .importing import Import, seconds_until
@@ -173,7 +174,7 @@ def _find_session(user_id: str, method: str) -> str:
     """Returns the ID of the user's live session with this ``auth.method``, or ""."""
     query = {"user_id": user_id, "limit": 200}
     while True:
-        page = json.loads(get_holdfast().read(operations.SESSIONS, query=query).body)
+        page = json.loads(get_holdfast().read(SESSIONS, query=query).body)
         for session in page["sessions"]:
             if session["auth"]["method"] == method:
                 return session["id"]
@@ -198,14 +199,14 @@ def _create(old: OldSession, method: str, idempotency_key: str) -> UserSession:
         "tenant_id": old.tenant_id,
         "data": old.data,
         "auth": {"method": method},  # without a time, because an import isn't a recent login
-        "writable_keys": ["session_data"] if writable is None else creating.names(writable),
+        "writable_keys": ["session_data"] if writable is None else names(writable),
         "absolute_timeout": f"{seconds}s",
     }
 
     def send(**more: str) -> UserSession:
-        path, device = operations.SESSIONS + "create/", _device_headers(old.row)
+        path, device = SESSIONS + "create/", _device_headers(old.row)
         response = get_holdfast().write("POST", path, {**body, **more}, device, idempotency_key=idempotency_key)
-        return operations.found(response)
+        return operations.cluster()._found(response)
 
     try:
         return send(idle_timeout=f"{min(seconds, MAX_IDLE_SECONDS)}s")

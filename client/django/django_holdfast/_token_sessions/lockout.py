@@ -24,6 +24,7 @@ from .._site import users
 from .._site.conf import get_holdfast, setting
 from ..client import HoldfastError, NotFoundError
 from ..client.errors import is_outage
+from ..client.sessions import SESSIONS
 from ..sessions import ending
 from . import operations, passwords
 
@@ -83,7 +84,7 @@ def _require_cluster(user: Any) -> None:
         return
     query = {"user_id": users.id_of(user), "limit": 1}
     try:
-        get_holdfast().read(operations.SESSIONS, {"Holdfast-Consistency": "strong"}, query=query)
+        get_holdfast().read(SESSIONS, {"Holdfast-Consistency": "strong"}, query=query)
     except (HoldfastError, ImproperlyConfigured) as error:
         if is_outage(error):  # the commit logs any other error
             raise
@@ -164,7 +165,7 @@ def _end_old_id(user_id: str, primary_key: str) -> None:
     ending.note(primary_key)  # lets this request log the user in again
     live = []
     with suppress(HoldfastError):  # the list only keeps this request's own save from causing a 400
-        live = operations.list_sessions(user_id, {"Holdfast-Consistency": "strong"})
+        live = operations.cluster().list(user_id, headers={"Holdfast-Consistency": "strong"})
     operations.revoke_user({"user_id": user_id}, {}, None)
     for session in live:
         if session.store:
@@ -175,7 +176,7 @@ def _end_sessions(user_id: str, with_new_password: Any = None) -> None:
     """Ends a user's token sessions. If ``with_new_password`` is the user, spares the sessions that have that password:
     from ``update_session_auth_hash``, or from a login before the commit.
     """
-    live = operations.list_sessions(user_id, {"Holdfast-Consistency": "strong"})
+    live = operations.cluster().list(user_id, headers={"Holdfast-Consistency": "strong"})
     spared = [each.id for each in live if each.store or passwords.is_remembered(each, with_new_password)]
     # "Log out everywhere" is atomic and waits for every node, but it can keep only one session.
     if len(spared) <= 1:

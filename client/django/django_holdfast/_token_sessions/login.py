@@ -13,7 +13,7 @@ from django.middleware.csrf import rotate_token
 from .._site import users
 from .._site.addresses import described
 from .._site.requests import plain
-from ..client import creating
+from ..client.sessions import names, seconds
 from ..models import UserSession
 from . import operations, passwords
 from .operations import TOKEN
@@ -33,8 +33,8 @@ def begin(
 ) -> UserSession:
     """Creates a session that replaces the browser's session. The parameters are those of create_session."""
     users._require_one_table()
-    body = {**more, **{name: operations.duration(more[name]) for name in more if name.endswith("_timeout")}}
-    body.update(user_id=None if user is None else users.id_of(user), data=data, carry=creating.names(carry))
+    body = {**more, **{name: seconds(more[name]) for name in more if name.endswith("_timeout")}}
+    body.update(user_id=None if user is None else users.id_of(user), data=data, carry=names(carry))
     if "tenant_id" in body:
         body["tenant_id"] = operations.tenant(body["tenant_id"])
     if request is None:

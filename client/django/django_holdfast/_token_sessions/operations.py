@@ -1,8 +1,7 @@
 """Calls to the cluster about token sessions. None of them knows the request."""
 
-import json
 import re
-from datetime import datetime, timedelta, timezone
+from datetime import timedelta
 from typing import Any, Dict, Iterable, List, Optional, Tuple
 from uuid import UUID
 
@@ -13,37 +12,38 @@ from django.utils.timezone import now
 from .. import sessions
 from .._site import users
 from .._site.conf import get_holdfast, setting
-from ..client import NotFoundError, SessionInvalidError, creating
-from ..client.browser.requirements import Duration, parse_duration
+from ..client import NotFoundError, SessionInvalidError
 from ..client.pasted import pasted_id, pasted_key
+from ..client.sessions import CURRENT, SESSIONS, Sessions, with_time
 from ..models import AnySession, UserSession
 from ..sessions import ending
 from . import imported, passwords
 
-SESSIONS = "/api/sessions/"
-CURRENT = "/api/sessions/current/"
 TOKEN = re.compile(r"hfs_[\w-]{1,100}\.[\w-]{1,100}", re.ASCII)
 
 _DJANGOS_ID = re.compile(r"[0-9a-f]{64}")
 
 
-def whose(session: Optional[AnySession]) -> Tuple[str, Dict[str, str], Optional[str]]:
-    """Returns the path and the headers for requests about a session, and its token if it is known."""
+def cluster() -> Sessions[UserSession]:
+    """Returns the calls that this package shares with ``holdfast_client``."""
+    return Sessions(get_holdfast(), _build)
+
+
+def _build(fields: Dict[str, Any], token: str, _index: str) -> UserSession:
+    session = UserSession.from_json(fields)
+    session.token = token or None
+    return session
+
+
+def whose(session: Optional[AnySession]) -> Tuple[str, Dict[str, str], str]:
+    """Returns the path and the headers for requests about a session, and its token or ""."""
     token = session.token if isinstance(session, UserSession) else pasted_key(session or "")
     if token and TOKEN.fullmatch(token):
         return CURRENT, {"Holdfast-Session": token}, token
     session_id = session.id if isinstance(session, UserSession) else pasted_id(session or "")
     if session_id:
-        return f"{SESSIONS}by-id/{session_id}/", {}, None
+        return f"{SESSIONS}by-id/{session_id}/", {}, ""
     raise SessionInvalidError("session_invalid", "this is neither the token nor the id of a session")
-
-
-def found(answer: Any, token: Optional[str] = None) -> UserSession:
-    """Returns the session in the response of a node. Its token is the new one in the response, or else ``token``."""
-    body = json.loads(answer.body)
-    session = UserSession.from_json(body["session"])
-    session.token = body.get("token") or token
-    return session
 
 
 def renewed(session: AnySession, fresh: UserSession) -> UserSession:
@@ -61,21 +61,11 @@ def tenant(tenant_id: Any) -> Any:
     return str(tenant_id) if isinstance(tenant_id, (UUID, int)) else tenant_id
 
 
-def duration(time: Optional[Duration]) -> Optional[str]:
-    """Converts a duration, such as "30 min", to the format of the nodes."""
-    return None if time is None else f"{int(parse_duration(time).total_seconds())}s"
-
-
-def just_now() -> Dict[str, str]:
-    """Returns the description of a login at this moment."""
-    return {"time": datetime.now(timezone.utc).isoformat(timespec="milliseconds")}
-
-
 def read(session: AnySession, headers: Dict[str, Any]) -> Optional[UserSession]:
     """Reads a session. Returns None if it has ended."""
     try:
         path, identity, token = whose(session)
-        return found(get_holdfast().read(path, {**headers, **identity}), token)
+        return cluster()._found(get_holdfast().read(path, {**headers, **identity}), token)
     except (SessionInvalidError, NotFoundError):
         return None
 
@@ -83,8 +73,8 @@ def read(session: AnySession, headers: Dict[str, Any]) -> Optional[UserSession]:
 def create(user: Any, body: Dict[str, Any], headers: Dict[str, Any]) -> UserSession:
     """Creates a session, and stores the hash of the user's password for it."""
     if isinstance(user, Model) and body.get("auth") is None:
-        body = {**body, "auth": just_now()}
-    session = found(creating.create(get_holdfast(), SESSIONS + "create/", body, headers, setting("BROWSER_WRITABLE")))
+        body = {**body, "auth": with_time(None)}
+    session = cluster()._create("create/", body, headers, setting("BROWSER_WRITABLE"))
     passwords.remember(session, user if isinstance(user, Model) else session.user)
     return session
 
@@ -93,18 +83,6 @@ def forget_imported(user_id: str) -> None:
     """Deletes a user's imported tokens. Call it before ending their sessions, or such a token could create a new one."""
     if setting("IMPORTED_COOKIE"):
         get_holdfast().items(imported.namespace()).delete_owned(user_id)
-
-
-def list_sessions(user_id: str, headers: Dict[str, str]) -> List[UserSession]:
-    """Returns a user's token sessions and linked logins, newest first."""
-    query = {"user_id": user_id, "limit": 200}
-    active: List[UserSession] = []
-    while True:
-        page = json.loads(get_holdfast().read(SESSIONS, headers, query=query).body)
-        active += map(UserSession.from_json, page["sessions"])
-        query["cursor"] = page.get("next")
-        if not query["cursor"]:
-            return active
 
 
 def revoke_user(body: Dict[str, Any], headers: Dict[str, Any], kept_key: Optional[str]) -> int:

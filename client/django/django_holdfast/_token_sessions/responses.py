@@ -15,6 +15,7 @@ from .._site.addresses import described
 from ..client import HoldfastError
 from ..client.browser.cookies import NOT_CACHED, merged, private
 from ..client.browser.requirements import Refusal
+from ..client.sessions import seconds
 from ..models import UserSession
 from ..sessions import outcome_of
 from . import cookies, operations, owner
@@ -72,8 +73,8 @@ def _withhold_login(request: HttpRequest) -> None:
 
 def _restore_guest(request: HttpRequest, old: UserSession) -> None:
     body = {name: getattr(old, name) for name in ("user_id", "data", "tenant_id", "writable_keys", "remember")}
-    body["absolute_timeout"] = operations.duration(old.absolute_expires_at - old.created_at)
-    body["idle_timeout"] = operations.duration(old.idle_expires_at and old.idle_expires_at - old.last_active_at)
+    body["absolute_timeout"] = seconds(old.absolute_expires_at - old.created_at)
+    body["idle_timeout"] = seconds(old.idle_expires_at and old.idle_expires_at - old.last_active_at)
     try:
         Visit(request).rotated(operations.create(None, body, described(request)))
     except HoldfastError as error:

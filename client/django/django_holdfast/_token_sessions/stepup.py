@@ -8,9 +8,10 @@ from django.http import HttpRequest
 
 from .._site import users
 from .._site.apierrors import api_error
-from .._site.conf import get_holdfast, setting
-from ..client import ImpersonatedError, SessionInvalidError, creating
+from .._site.conf import setting
+from ..client import ImpersonatedError, SessionInvalidError
 from ..client.browser.requirements import IMPERSONATED, Duration
+from ..client.sessions import seconds
 from ..models import AnySession, UserSession
 from . import operations, passwords
 from .visit import Visit
@@ -27,9 +28,7 @@ def step_up(
     with its ``token``.
     """
     try:
-        _, headers, token = operations.whose(session)
-        body = {"auth": {**operations.just_now(), **(auth or {})}}
-        stepped = operations.found(get_holdfast().write("POST", operations.SESSIONS + "step-up/", body, headers), token)
+        stepped = operations.cluster().step_up(operations.whose(session)[2], auth)
     except SessionInvalidError:
         return None
     if request is not None:
@@ -55,11 +54,8 @@ def impersonate(
     """
     _, headers, _ = operations.whose(staff)
     body = {"user_id": users.id_of(user), "reason": reason, "data": data, "tenant_id": operations.tenant(tenant_id)}
-    body["writable_keys"] = writable_keys
-    if lifetime is not None:
-        body["lifetime"] = operations.duration(lifetime)
-    path = operations.SESSIONS + "impersonate/"
-    session = operations.found(creating.create(get_holdfast(), path, body, headers, setting("BROWSER_WRITABLE")))
+    body.update(writable_keys=writable_keys, lifetime=seconds(lifetime))
+    session = operations.cluster()._create("impersonate/", body, headers, setting("BROWSER_WRITABLE"))
     passwords.remember(session, session.user)
     return session
 

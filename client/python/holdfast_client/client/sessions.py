@@ -2,28 +2,48 @@
 
 import json
 from datetime import datetime, timezone
-from typing import Any, Dict, Iterable, List, Mapping, Optional
+from typing import Any, Callable, Dict, Generic, Iterable, List, Mapping, Optional, TypeVar
 from urllib.parse import quote
 
-from .client import Holdfast as Client
-from .client import HoldfastError, NotFoundError, SessionInvalidError, creating, provider
-from .client.browser.requirements import Duration, parse_duration
-from .client.errors import OMITTED, require
-from .client.node import Answer
-from .models import UserSession
+from .browser.requirements import Duration, parse_duration
+from .errors import OMITTED, HoldfastError, SessionInvalidError, require
+from .holdfast import Holdfast
+from .node import Answer
 
 SESSIONS = "/api/sessions/"
 CURRENT = "/api/sessions/current/"
 
+_PROVIDER_FIELDS = ("access_token", "refresh_token", "expires_in", "refresh_expires_in", "issuer", "client_id")
 
-class Sessions:
+UserSession = TypeVar("UserSession")  # each package has its own class
+
+
+class Sessions(Generic[UserSession]):
     """The sessions of a cluster. Each is named by its token, which the browser has in a cookie.
 
     ``headers`` describe the browser to the cluster, for the list of devices. The adapters for web frameworks set them.
     """
 
-    def __init__(self, client: Client) -> None:
-        self._client = client
+    def __init__(self, client: Holdfast, build: Callable[[Dict[str, Any], str, str], UserSession]) -> None:
+        """``build`` makes a session from a node's JSON, its token, and its position in the cluster's log."""
+        self._client, self._build = client, build
+
+    def _found(self, answer: Answer, token: str = "") -> UserSession:
+        """Returns the session in a node's response. Its token is the new one in the response, or else ``token``."""
+        body = json.loads(answer.body)
+        return self._build(body["session"], body.get("token") or token, answer.headers.get("Holdfast-Index", ""))
+
+    def _create(
+        self, path: str, body: Mapping[str, Any], headers: Optional[Mapping[str, Any]], writable: Optional[Iterable[str]]
+    ) -> UserSession:
+        """Sends a write that creates a session. ``writable`` is the site's default for ``writable_keys``."""
+        fields = {name: value for name, value in body.items() if value is not None}
+        if "remember" in fields:
+            fields["remember"] = bool(fields["remember"])
+        writable = fields.get("writable_keys", writable)
+        if writable is not None:
+            fields["writable_keys"] = names(writable)
+        return self._found(self._client.write("POST", SESSIONS + path, fields, headers))
 
     def create(
         self,
@@ -64,23 +84,22 @@ class Sessions:
             "tenant_id": tenant_id,
             "idle_timeout": seconds(idle_timeout),
             "absolute_timeout": seconds(absolute_timeout),
-            "carry": creating.names(carry),
+            "carry": names(carry),
             "remember": remember,
             "writable_keys": writable_keys,
             "app": app,
             "email": email,
             "name": name,
-            "groups": None if groups is None else creating.names(groups),
+            "groups": None if groups is None else names(groups),
         }
-        path = SESSIONS + "create/"
         if replaces:
             try:
-                return found(creating.create(self._client, path, body, of(replaces, headers), browser_writable))
+                return self._create("create/", body, of(replaces, headers), browser_writable)
             except HoldfastError as error:
                 if error.code != "forbidden":
                     raise
             self.end(replaces)  # it belongs to another user, and the cluster does not replace such a session
-        return found(creating.create(self._client, path, body, headers, browser_writable))
+        return self._create("create/", body, headers, browser_writable)
 
     def get(
         self, token: str, *, touch: bool = True, strong: bool = False, headers: Optional[Mapping[str, str]] = None
@@ -92,22 +111,9 @@ class Sessions:
         if strong:
             more["Holdfast-Consistency"] = "strong"
         try:
-            return found(self._client.read(CURRENT, {**of(token, headers), **more}), token)
+            return self._found(self._client.read(CURRENT, {**of(token, headers), **more}), token)
         except SessionInvalidError:
             return None
-
-    def _get_again(self, known: UserSession, headers: Mapping[str, str]) -> Optional[UserSession]:
-        """Returns the present state of a session, or None if it has ended. Doesn't reset the idle timeout.
-
-        It reads by ID, because the token may have been replaced. So it keeps ``auth``: only the new token gets the
-        rights of a step-up.
-        """
-        try:
-            answer = self._client.read(f"{SESSIONS}by-id/{known.id}/", headers)
-        except NotFoundError:
-            return None
-        fields = {**json.loads(answer.body)["session"], "auth": known.auth, "is_current": known.is_current}
-        return UserSession.from_json(fields, known.token, answer.headers["Holdfast-Index"])
 
     def update(
         self,
@@ -131,14 +137,14 @@ class Sessions:
             more["Holdfast-Touch"] = "no"
         if from_browser:
             more["Holdfast-Authority"] = "session"
-        return found(self._client.write("PATCH", CURRENT, dict(patch), {**of(token, headers), **more}), token)
+        return self._found(self._client.write("PATCH", CURRENT, dict(patch), {**of(token, headers), **more}), token)
 
     def refresh(self, token: str, *, rotate: bool = False, headers: Optional[Mapping[str, str]] = None) -> UserSession:
         """Resets the idle timeout. With ``rotate``, the session gets a new ``token``, unless the current one is less
         than 30 s old. Use this after a change of privileges.
         """
         path = SESSIONS + "refresh/"
-        return found(self._client.write("POST", path, {"rotate": rotate}, of(token, headers)), token)
+        return self._found(self._client.write("POST", path, {"rotate": rotate}, of(token, headers)), token)
 
     def step_up(
         self, token: str, auth: Optional[Mapping[str, Any]] = None, *, headers: Optional[Mapping[str, str]] = None
@@ -147,19 +153,22 @@ class Sessions:
         :meth:`create`, and its time must be later than that of the previous login.
         """
         body = {"auth": with_time(auth)}
-        return found(self._client.write("POST", SESSIONS + "step-up/", body, of(token, headers)), token)
+        return self._found(self._client.write("POST", SESSIONS + "step-up/", body, of(token, headers)), token)
 
     def set_provider_tokens(self, token: str, tokens: Mapping[str, Any]) -> None:
         """Stores the identity provider's tokens with the session, encrypted. ``tokens`` is the provider's token response. For a
         refresh token, add the ``issuer`` and ``client_id`` that the nodes are configured with.
         """
-        provider.set_tokens(self._client, of(token), tokens)
+        body = {name: tokens[name] for name in _PROVIDER_FIELDS if tokens.get(name) is not None}
+        if "expires_in" in body:
+            body["expires_in"] = int(body["expires_in"])  # some providers send a text
+        self._client.write("PUT", CURRENT + "provider-tokens/", body, of(token))
 
     def access_token(self, token: str) -> str:
         """Returns a valid access token of the identity provider, which the cluster refreshes if necessary. The session is still
         valid after the errors with the codes ``no_provider_tokens`` and ``provider_failed``.
         """
-        return provider.access_token(self._client, of(token))
+        return str(json.loads(self._client.ask(CURRENT + "access-token/", {}, of(token)).body)["access_token"])
 
     def end(self, token: str) -> None:
         """Ends a session. Does nothing if it has already ended."""
@@ -198,7 +207,7 @@ class Sessions:
         listed: List[UserSession] = []
         while True:
             page = json.loads(self._client.read(SESSIONS, headers, query=query).body)
-            listed += map(UserSession.from_json, page["sessions"])
+            listed += (self._build(each, "", "") for each in page["sessions"])
             query["cursor"] = page.get("next")
             if not query["cursor"]:
                 return listed
@@ -216,12 +225,6 @@ def _acting(token: Optional[str], headers: Optional[Mapping[str, str]] = None) -
     return of(token, headers) if token else headers
 
 
-def found(answer: Answer, token: str = "") -> UserSession:
-    """Returns the session in the response of a node. Its token is the new one in the response, or else ``token``."""
-    body = json.loads(answer.body)
-    return UserSession.from_json(body["session"], body.get("token") or token, answer.headers["Holdfast-Index"])
-
-
 def with_time(auth: Optional[Mapping[str, Any]]) -> Dict[str, Any]:
     """Returns the description of a login, with the current time if it has none."""
     return {"time": datetime.now(timezone.utc).isoformat(timespec="milliseconds"), **(auth or {})}
@@ -230,3 +233,8 @@ def with_time(auth: Optional[Mapping[str, Any]]) -> Dict[str, Any]:
 def seconds(time: Optional[Duration]) -> Optional[str]:
     """Converts a duration to the format of the nodes."""
     return None if time is None else f"{int(parse_duration(time).total_seconds())}s"
+
+
+def names(given: Iterable[str]) -> List[str]:
+    """Returns a list of names. A text is one name."""
+    return [given] if isinstance(given, str) else sorted(given)

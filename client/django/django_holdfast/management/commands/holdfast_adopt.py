@@ -9,9 +9,9 @@ from django.core.management.base import BaseCommand, CommandError
 from ... import sessions
 from ..._site import users
 from ..._site.conf import get_holdfast, setting
-from ..._token_sessions.operations import SESSIONS
 from ...client import HoldfastError, Item, NotFoundError
 from ...client.bulk import concurrently
+from ...client.sessions import SESSIONS
 
 AT_ONCE = 16  # concurrent writes, as in `holdfast sessions adopt`
 
