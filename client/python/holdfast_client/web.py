@@ -4,7 +4,6 @@ of :meth:`Session.headers` to the response.
 
 import logging
 import os
-import re
 import time
 from functools import wraps
 from hashlib import sha256
@@ -14,7 +13,7 @@ from urllib.parse import urlsplit
 from .aio import read_session
 from .client import HoldfastError, Items, NotFoundError, SessionInvalidError
 from .client.browser import cookies, repeated
-from .client.browser.addresses import client_address, parse_networks
+from .client.browser.addresses import client_address, device_headers, parse_networks
 from .client.browser.cookies import CookieSettings
 from .client.browser.origins import other_site
 from .client.browser.requirements import Duration
@@ -30,7 +29,6 @@ INDEX_LIFETIME = 60  # seconds after which every node that answers has applied a
 
 logger = logging.getLogger("holdfast_client")
 
-_UNPRINTABLE = re.compile(r"[^ -~]")
 _Method = TypeVar("_Method", bound=Callable[..., Any])
 
 
@@ -429,12 +427,11 @@ class Session:
         """
         address, headers = self._request.address, self._request.headers
         address = client_address(address, headers.get("x-forwarded-for", ""), self._site.trusted_proxies)
-        agent = _UNPRINTABLE.sub("?", headers.get("user-agent", "")[:512])
         index = self._current.index if self._current else ""
         for sent in self._sent(self._index_name):
             index = later(sent, index)
-        about = {"Holdfast-Client-IP": address, "Holdfast-Client-User-Agent": agent.strip(), "Holdfast-Index": index}
-        return {name: value for name, value in about.items() if value}
+        about = device_headers(address, headers.get("user-agent"))
+        return {**about, "Holdfast-Index": index} if index else about
 
     def _keep(self, changed: UserSession) -> UserSession:
         """Stores the state of the session after a write, and sets the cookies."""

@@ -104,6 +104,11 @@ class SessionsTests(unittest.IsolatedAsyncioTestCase):
         sessions.create("ada")
         self.assertEqual(sessions.end_all("ada", keep=""), 1)
 
+    def test_a_device_keeps_the_letters_of_its_user_agent(self) -> None:
+        request = WebRequest("GET", "/", "", "192.0.2.1", {"user-agent": " Bücher/1\r\n\ud800 "})
+        device = Session(Site(connect()), request).log_in("reader").device
+        self.assertEqual((device["ip"], device["user_agent"]), ("192.0.2.1", "Bücher/1???"))
+
     def test_unconfirmed_nodes_cause_a_warning(self) -> None:
         answer = Answer(200, {}, b'{"revoked": 2, "missing": ["n3"]}')
         with mock.patch.object(connect(), "write", return_value=answer), self.assertLogs("holdfast_client") as logs:

@@ -18,10 +18,10 @@ from typing import Any, Callable, Iterable, Iterator
 from django.db.models import Max
 
 from .._site import users
-from .._site.addresses import client_headers
 from .._site.conf import get_holdfast, setting
 from .._token_sessions import imported, operations, passwords
 from ..client import HoldfastError, Items, SessionLimitError
+from ..client.browser.addresses import device_headers
 from ..client.bulk import MOST_ITEMS, OF_THE_ITEM, Row, parts
 from ..client.sessions import SESSIONS, names
 from ..models import UserSession
@@ -188,7 +188,7 @@ def _device_headers(row: Any) -> dict[str, Any]:
         address = str(ip_interface(getattr(row, "ip_address", "")).ip)
     except ValueError:  # the nodes would reject the session
         address = ""
-    return client_headers(address, getattr(row, "user_agent", ""))
+    return device_headers(address, getattr(row, "user_agent", ""))
 
 
 def _create(old: OldSession, method: str, idempotency_key: str) -> UserSession:

@@ -1,7 +1,7 @@
 """Determines the IP address of a client behind proxies."""
 
 import re
-from typing import Any, Dict, Optional, Tuple
+from typing import Any, Dict, Tuple
 
 from django.core.exceptions import ImproperlyConfigured
 from django.http import HttpRequest
@@ -18,7 +18,7 @@ def address_of(request: HttpRequest) -> str:
 
 def described(request: HttpRequest) -> Dict[str, Any]:
     """Returns the headers that describe the request's device to a node."""
-    return client_headers(address_of(request), request.META.get("HTTP_USER_AGENT"))
+    return addresses.device_headers(address_of(request), request.META.get("HTTP_USER_AGENT"))
 
 
 def trusted_proxies() -> Tuple[addresses.Network, ...]:
@@ -32,10 +32,3 @@ def trusted_proxies() -> Tuple[addresses.Network, ...]:
         raise ImproperlyConfigured(
             f'HOLDFAST: TRUSTED_PROXIES must be a list of networks, such as ["192.0.2.0/24"]: {error}'
         ) from error
-
-
-def client_headers(address: Optional[str], user_agent: Optional[str]) -> Dict[str, Any]:
-    """Returns the headers that describe a user's device to a node."""
-    agent = "".join(c if c.isprintable() else "?" for c in (user_agent or "")[:512]).strip()
-    headers = {"Holdfast-Client-IP": address, "Holdfast-Client-User-Agent": agent.encode(errors="replace")}
-    return {name: value for name, value in headers.items() if value}

@@ -42,9 +42,10 @@ from django.utils import timezone
 from django.utils.crypto import get_random_string
 
 from .._site import users
-from .._site.addresses import address_of, client_headers, described
+from .._site.addresses import address_of, described
 from .._site.conf import get_holdfast, setting
 from ..client import HoldfastError, Item, NotFoundError, UnavailableError, VersionConflictError
+from ..client.browser.addresses import device_headers
 from ..client.browser.repeated import LATE
 from ..client.bulk import Bulk
 from ..client.errors import is_outage
@@ -164,7 +165,7 @@ def _login_headers(data: Dict[str, Any], fields: Dict[str, str]) -> Optional[Dic
 def _first_device(data: Dict[str, Any], is_linked: bool) -> Dict[str, Any]:
     """Returns the headers for the device that logged in, unless the cluster may know a more recent one."""
     device = {} if is_linked else data.get(LOGIN, {}).get("device", {})
-    return client_headers(device.get("ip"), device.get("user_agent"))
+    return device_headers(device.get("ip"), device.get("user_agent"))
 
 
 def _login_in(data: Dict[str, Any]) -> Optional[_Login]:

@@ -1,9 +1,9 @@
-"""Determines the IP address of a client behind proxies."""
+"""Determines the IP address of a client behind proxies, and describes its device."""
 
 import re
 from functools import lru_cache
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network, ip_address, ip_network
-from typing import Optional, Tuple, Union
+from typing import Dict, Optional, Tuple, Union
 
 Address = Union[IPv4Address, IPv6Address]
 Network = Union[IPv4Network, IPv6Network]
@@ -56,3 +56,11 @@ def parse_networks(texts: Tuple[str, ...]) -> Tuple[Network, ...]:
     after the prefix, as in 192.0.2.1/24: Docker shows its networks in this form.
     """
     return tuple(ip_network(parse(text) or text, strict=False) for text in texts)
+
+
+def device_headers(address: Optional[str], user_agent: Optional[str]) -> Dict[str, str]:
+    """Returns the headers that describe a user's device to a node."""
+    agent = "".join(c if c.isprintable() else "?" for c in (user_agent or "")[:512]).strip()
+    agent = agent.encode().decode("latin-1")  # http.client sends Latin-1, and nodes read UTF-8
+    headers = {"Holdfast-Client-IP": address, "Holdfast-Client-User-Agent": agent}
+    return {name: value for name, value in headers.items() if value}
