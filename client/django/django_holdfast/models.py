@@ -12,8 +12,7 @@ from django.utils.dateparse import parse_datetime
 from django.utils.functional import cached_property
 
 from ._site import users
-
-CLOCK_TOLERANCE = timedelta(minutes=1)  # how far the clocks of the cluster and of an identity provider may differ
+from .client.browser.requirements import Login
 
 
 class ElsewhereManager(models.Manager):
@@ -57,7 +56,7 @@ class Elsewhere(models.Model):
         return None if self.user_id is None else users.find(self.user_id)
 
 
-class UserSession(Elsewhere):
+class UserSession(Elsewhere, Login):
     """A session of a user or of an anonymous visitor.
 
     For an unlinked session of ``SESSION_ENGINE``, only ``id``, ``user_id``, ``expires_at``, and the ``created_at`` and ``device``
@@ -107,18 +106,6 @@ class UserSession(Elsewhere):
         if session.expires_at is not None:
             session.read_at = session.expires_at - timedelta(seconds=answer.get("expires_in", 0))
         return session
-
-    @property
-    def authenticated_at(self) -> Optional[datetime]:
-        """When the user has last authenticated, or None if that is unknown."""
-        at = (self.auth or {}).get("time")
-        return parse_datetime(at) if at else None
-
-    def is_fresh(self, max_age: timedelta) -> bool:
-        """Reports whether the user has authenticated within ``max_age``, by the cluster's clock."""
-        if self.authenticated_at is None or self.read_at is None:
-            return False
-        return -CLOCK_TOLERANCE <= self.read_at - self.authenticated_at <= max_age
 
 
 class SessionEvent(Elsewhere):

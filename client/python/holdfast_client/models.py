@@ -4,11 +4,11 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any, ClassVar, Dict, List, Optional, Tuple
 
-CLOCK_TOLERANCE = timedelta(minutes=1)  # how far the clocks of the cluster and of an identity provider may differ
+from .client.browser.requirements import Login, parse_time
 
 
 @dataclass(frozen=True)
-class UserSession:
+class UserSession(Login):
     """A session of a user or of an anonymous visitor."""
 
     id: str  # names the session, and opens nothing
@@ -73,21 +73,6 @@ class UserSession:
         return session
 
     @property
-    def authenticated_at(self) -> Optional[datetime]:
-        """When the user has last authenticated, or None if that is unknown."""
-        at = self.auth.get("time")
-        return parse_time(at) if at else None
-
-    @property
     def lifetime(self) -> int:
         """The seconds until the session ends even if it is used."""
         return int((self.absolute_expires_at - self.read_at).total_seconds())
-
-    def is_fresh(self, max_age: timedelta) -> bool:
-        """Reports whether the user has authenticated within ``max_age``, by the cluster's clock."""
-        at = self.authenticated_at
-        return at is not None and -CLOCK_TOLERANCE <= self.read_at - at <= max_age
-
-
-def parse_time(text: str) -> datetime:
-    return datetime.fromisoformat(text.replace("Z", "+00:00"))

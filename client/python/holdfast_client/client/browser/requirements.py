@@ -2,9 +2,11 @@
 
 import re
 from datetime import datetime, timedelta
-from typing import Any, Dict, NamedTuple, Optional, Protocol, Tuple, Union
+from typing import Any, Dict, NamedTuple, Optional, Tuple, Union
 
 Duration = Union[str, float, timedelta]
+
+CLOCK_TOLERANCE = timedelta(minutes=1)  # how far the clocks of the cluster and of an identity provider may differ
 
 _SECONDS = {"s": 1, "m": 60, "h": 3600, "d": 86400}
 _UNIT = "s|secs?|seconds?|m|mins?|minutes?|h|hrs?|hours?|d|days?"
@@ -12,16 +14,23 @@ _DURATION = re.compile(rf"(?:\d{{1,9}}(?:\.\d{{1,9}})?\s*(?:{_UNIT})\s*)+", re.A
 _PART = re.compile(r"([\d.]+)\s*([smhd])", re.ASCII)
 
 
-class Login(Protocol):
-    """The parts of either package's ``UserSession`` that describe its login."""
+class Login:
+    """The base class of each package's ``UserSession``, with the fields that describe its login."""
+
+    act: Any
+    auth: Any
+    read_at: Any
 
     @property
-    def act(self) -> Any: ...
-    @property
-    def auth(self) -> Any: ...
-    @property
-    def authenticated_at(self) -> Optional[datetime]: ...
-    def is_fresh(self, max_age: timedelta) -> bool: ...
+    def authenticated_at(self) -> Optional[datetime]:
+        """When the user has last authenticated, or None if that is unknown."""
+        at = (self.auth or {}).get("time")
+        return parse_time(at) if at else None
+
+    def is_fresh(self, max_age: timedelta) -> bool:
+        """Reports whether the user has authenticated within ``max_age``, by the cluster's clock."""
+        at = self.authenticated_at
+        return at is not None and self.read_at is not None and -CLOCK_TOLERANCE <= self.read_at - at <= max_age
 
 
 class Refusal(NamedTuple):
@@ -103,3 +112,7 @@ def parse_duration(given: Duration) -> timedelta:
     if not _DURATION.fullmatch(text):
         raise ValueError(f'{given!r} is not a duration such as "15m" or "1h30m"')
     return timedelta(seconds=sum(float(count) * _SECONDS[unit] for count, unit in _PART.findall(text)))
+
+
+def parse_time(text: str) -> datetime:
+    return datetime.fromisoformat(text.replace("Z", "+00:00"))
