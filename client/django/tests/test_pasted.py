@@ -95,7 +95,7 @@ class PastedTests(SimpleTestCase):
             "with a mark": (ONE + TWO).encode("utf-8-sig"),
             "by Notepad": windows.encode("utf-8-sig"),
             "two files with marks": ONE.encode("utf-8-sig") + TWO.encode("utf-8-sig"),
-            "with text in another encoding": b"M\xfcller: " + ONE.encode() + TWO.encode(),
+            "with text in another encoding": b"M\xfcller:\n" + ONE.encode() + TWO.encode(),
         }.items():
             with self.subTest(name), tempfile.NamedTemporaryFile() as file:
                 file.write(saved)

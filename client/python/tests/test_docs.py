@@ -13,6 +13,7 @@ from unittest import mock
 
 from . import nodes
 from .cluster import ROOT, free_ports, until
+from .documented import documented, load
 
 GUIDE = (ROOT / "docs" / "python.md").read_text("utf-8")
 # What differs from a reader's machine: the tests have no network, so the packages come from the Python that runs them.
@@ -37,6 +38,13 @@ def replace(text: str, changes: Dict[str, str]) -> str:
 
 
 class GuideTests(unittest.TestCase):
+    def test_every_documented_name_can_be_imported(self) -> None:
+        names = documented("holdfast_client")
+        self.assertGreater(len(names), 8)
+        for name in names:
+            with self.subTest(name):
+                load(name)
+
     def test_every_snippet_runs(self) -> None:
         readme = re.findall(
             r"(?ms)^```python\n(.*?)^```$", (ROOT / "client" / "python" / "README.md").read_text("utf-8")
