@@ -101,8 +101,8 @@ class SessionMiddleware(middleware.SessionMiddleware):
             return responses.respond(IMPERSONATED)
         if isinstance(exception, HoldfastError) and is_rejection(exception):
             logger.warning("the session store rejected a call: %s", exception)
-            status, code, detail = exception.status, exception.code, exception.detail
-            return responses.respond(Refusal({"code": code, "title": HTTPStatus(status).phrase, "status": status, "detail": detail}))
+            body = {"code": exception.code, "title": HTTPStatus(exception.status).phrase, "status": exception.status}
+            return responses.respond(Refusal({**body, "detail": exception.detail}))
 
     def process_response(self, request, response):
         # With SESSION_SAVE_EVERY_REQUEST, Django also saves unchanged sessions, to extend them. If this fails because

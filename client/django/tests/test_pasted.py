@@ -104,7 +104,8 @@ class PastedTests(SimpleTestCase):
                 self.assertEqual([dict(each["subject"][0])["commonName"] for each in found], ["one", "two"])
 
     def test_an_unreadable_file_is_refused_with_its_cause(self):
-        for saved, cause in ((b"", "PEM"), (ONE.encode("utf-16"), "UTF-16"), ((ONE.strip() + TWO).encode(), "line of its own")):
+        joined = (ONE.strip() + TWO).encode()
+        for saved, cause in ((b"", "PEM"), (ONE.encode("utf-16"), "UTF-16"), (joined, "line of its own")):
             with self.subTest(cause), tempfile.NamedTemporaryFile() as file, self.assertRaisesRegex(OSError, cause):
                 file.write(saved)
                 file.flush()

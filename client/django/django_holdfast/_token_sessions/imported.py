@@ -3,7 +3,7 @@
 The import stores each session as an item, under the SHA-256 of its token. The first request with the token creates a
 session in the cluster, with a new token. The new token is encrypted with the old one, and replaces the value of the
 item. Later requests with the old token therefore get the same session, and nobody else can read the new token.
-An eager import (see eagerimport.py) creates the sessions itself, and stores only the encrypted tokens.
+An eager import (see ``_migration.eager``) creates the sessions itself, and stores only the encrypted tokens.
 """
 
 import json
