@@ -83,7 +83,7 @@ class Outcome(NamedTuple):
 
 
 def outcome_of(session: Any) -> Outcome:
-    return session._outcome() if isinstance(session, SessionStore) else Outcome()
+    return session._save_outcome() if isinstance(session, SessionStore) else Outcome()
 
 
 def get_items():
@@ -253,7 +253,7 @@ class SessionStore(SessionBase):
     def modified(self, value: bool) -> None:
         self._modified = value
 
-    def _outcome(self) -> Outcome:
+    def _save_outcome(self) -> Outcome:
         def has_changed(_: bool) -> bool:
             return self._loaded is not None and self.decode(self._loaded) != self._session
 
