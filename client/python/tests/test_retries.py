@@ -21,6 +21,7 @@ from holdfast_client.client.node import Answer, Node
 Case = Dict[str, Any]
 CASES: List[Case] = json.loads((Path(__file__).parents[2] / "testdata/retries.json").read_text())["cases"]
 TIMED_MODULES = "aio", "direct", "client.node", "client.transport"
+NO_SESSIONS: Any = mock.patch("holdfast_client.Sessions._found", lambda *_: None)  # the fake nodes send none
 
 
 class Clock:
@@ -106,8 +107,8 @@ class RetryTests(unittest.IsolatedAsyncioTestCase):
         threads = ThreadPoolExecutor(16 * len(CASES))  # all cases run at once, because they only wait
         self.addCleanup(threads.shutdown)
         self.addCleanup(asyncio.ensure_future(clock.run()).cancel)
-        patches = [mock.patch(f"holdfast_client.{module}.time", clock) for module in TIMED_MODULES]
-        for patch in [*patches, mock.patch.multiple(aio, _threads=lambda: threads, found=lambda answer, token: None)]:
+        patches: List[Any] = [mock.patch(f"holdfast_client.{module}.time", clock) for module in TIMED_MODULES]
+        for patch in [*patches, mock.patch.object(aio, "_threads", lambda: threads), NO_SESSIONS]:
             patch.start()
             self.addCleanup(patch.stop)
 
@@ -168,7 +169,7 @@ class QueueTests(unittest.IsolatedAsyncioTestCase):
         thread.submit(self.all_queued.wait)
         fake_time = mock.Mock(monotonic=lambda: self.now, sleep=self.sleep)
         patches: List[Any] = [mock.patch(f"holdfast_client.{module}.time", fake_time) for module in TIMED_MODULES]
-        patches.append(mock.patch.multiple(aio, _threads=lambda: thread, found=lambda answer, token: None))
+        patches += [mock.patch.object(aio, "_threads", lambda: thread), NO_SESSIONS]
         for patch in patches:
             patch.start()
             self.addCleanup(patch.stop)
