@@ -31,7 +31,7 @@ func (r *trial) keep(t *rapid.T) *kept {
 }
 
 // restored applies a restore of the archive to the model, and returns the expected result.
-func (m *model) restored(k *kept) (want session.RestoreOutcome) {
+func (m *model) restored(k *kept, mode string) (want session.RestoreOutcome) {
 	archived := len(k.n)
 	for _, token := range m.live("*") {
 		n, there := k.n[token.ID]
@@ -56,10 +56,12 @@ func (m *model) restored(k *kept) (want session.RestoreOutcome) {
 	want.Dead = uint64(archived)
 	for key, then := range k.items {
 		switch now := m.item(key); {
-		case now == nil, now.life != then.life:
+		case now == nil, now.life != then.life, then.owner == "" && mode != "revert":
 			want.Dead++
 		case now.value == then.value:
 			want.Unchanged++
+		case now.owner != then.owner:
+			want.Dead++
 		default:
 			now.value = then.value
 			want.Restored++
@@ -88,8 +90,9 @@ func TestModel_RestoreMatches(t *testing.T) {
 			}
 			r.log.ResponsesLost = 0
 			restores++
-			want := r.restored(k)
-			got, err := r.any(t).RestoreFrom(k.archive, "")
+			mode := rapid.SampledFrom([]string{"", "revert"}).Draw(t, "mode")
+			want := r.restored(k, mode)
+			got, err := r.any(t).RestoreFrom(k.archive, mode)
 			expect(t, err, true, "")
 			// The archive may also hold sessions that had expired but were still in the
 			// table. The model does not count them.

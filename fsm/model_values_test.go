@@ -130,10 +130,11 @@ func (r *valueTrial) valueActions() map[string]func(*rapid.T) {
 				t.Skip("nothing to restore")
 			}
 			r.log.ResponsesLost = 0
-			_, err := r.any(t).RestoreFrom(r.saved, "")
+			mode := rapid.SampledFrom([]string{"", "revert"}).Draw(t, "mode")
+			_, err := r.any(t).RestoreFrom(r.saved, mode)
 			expect(t, err, true, "")
 			for key, then := range r.kept {
-				if now := r.value(key); now.life != 0 && now.life == then.life {
+				if now := r.value(key); mode == "revert" && now.life != 0 && now.life == then.life {
 					now.Kind, now.Data, now.Fields = then.Kind, then.Data, then.Fields
 					r.values[key] = now
 				}
