@@ -29,9 +29,10 @@ func (s *Server) HandleAudited(c *request.Call, entry session.AuditEntry) error 
 	}
 	rejected := err != nil || c.Route.NeedsOperator() && !c.IsOperator()
 	var targets []string
+	var reasons map[int]error
 	if !rejected {
 		if list := c.Route.Audit.Targets; list != nil {
-			targets = list(c)
+			targets, reasons = list(c), skipped(c)
 		}
 		if err := forTargets(entry, targets, func(_ int, one session.AuditEntry) error { return s.auditFirst(c, one) }); err != nil {
 			return notAudited(err)
@@ -45,13 +46,26 @@ func (s *Server) HandleAudited(c *request.Call, entry session.AuditEntry) error 
 	}
 	if !rejected || err != nil && c.MayNote(cmp.Or(entry.Key, entry.UserID)+" "+entry.Action) {
 		_ = forTargets(entry, targets, func(i int, one session.AuditEntry) error {
-			if reason := cmp.Or(c.Skipped[i], err); reason != nil {
+			if reason := cmp.Or(reasons[i], err); reason != nil {
 				s.auditFailure(c, one, reason)
 			}
 			return nil
 		})
 	}
 	return err
+}
+
+type skippedKey struct{}
+
+// skipped returns the map in which a handler that succeeds notes why it has left out some of AuditRule.Targets, by their position.
+// It's in the context, because a larger Call would cost every request.
+func skipped(c *request.Call) map[int]error {
+	reasons, ok := c.Ctx.Value(skippedKey{}).(map[int]error)
+	if !ok {
+		reasons = make(map[int]error)
+		c.Ctx = context.WithValue(c.Ctx, skippedKey{}, reasons)
+	}
+	return reasons
 }
 
 // forTargets calls "write" with a copy of the entry for each target, all at once. Without targets, it passes the entry itself.

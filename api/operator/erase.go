@@ -95,17 +95,16 @@ func (s *Server) EraseUsers(c *request.Call) error {
 		return err
 	case req.list != nil:
 		return c.RespondJSON(http.StatusOK, ErasedList{results})
-	case c.Skipped[0] != nil:
-		return c.Skipped[0]
+	case skipped(c)[0] != nil:
+		return skipped(c)[0]
 	}
 	return c.RespondJSON(http.StatusOK, results[0].Erased)
 }
 
-// erase erases the users, except for those that it adds to c.Skipped.
+// erase erases the users, except for those that it adds to skipped(c).
 func (s *Server) erase(c *request.Call, req eraseRequest, users []string) ([]ErasedOrSkipped, error) {
-	c.Skipped = make(map[int]error)
 	for i, user := range users {
-		c.Skipped[i] = session.ValidErasedUser(user)
+		skipped(c)[i] = session.ValidErasedUser(user)
 	}
 	if req.TenantID != "" && req.Namespaces == nil {
 		req.Namespaces = ownNamespaces(s.validKeys(c), req.TenantID)
@@ -138,7 +137,7 @@ func (s *Server) erase(c *request.Call, req eraseRequest, users []string) ([]Era
 	for i := range results {
 		one, tried := erased[i]
 		if !tried {
-			reason, _ := errors.AsType[*session.Error](c.Skipped[i])
+			reason, _ := errors.AsType[*session.Error](skipped(c)[i])
 			results[i] = ErasedOrSkipped{Code: reason.Code, Detail: reason.Detail}
 			continue
 		}
@@ -155,12 +154,12 @@ func (s *Server) erase(c *request.Call, req eraseRequest, users []string) ([]Era
 	return results, nil
 }
 
-// eraseUnskipped applies a request to the users who aren't in c.Skipped. It returns the results by the users' positions.
+// eraseUnskipped applies a request to the users who aren't in skipped(c). It returns the results by the users' positions.
 func (s *Server) eraseUnskipped(c *request.Call, req session.EraseUser, users []string) (map[int]session.Erased, error) {
 	var requests []session.EraseUser
 	var positions []int
 	for i, user := range users {
-		if c.Skipped[i] == nil {
+		if skipped(c)[i] == nil {
 			req.UserID = user
 			requests, positions = append(requests, req), append(positions, i)
 		}
@@ -173,7 +172,7 @@ func (s *Server) eraseUnskipped(c *request.Call, req session.EraseUser, users []
 	return erased, err
 }
 
-// checkOnePerson adds each user to c.Skipped whose erasure in all tenants would reach several people.
+// checkOnePerson adds each user to skipped(c) whose erasure in all tenants would reach several people.
 func (s *Server) checkOnePerson(c *request.Call, req session.EraseUser, users []string, keyed map[string][]string) error {
 	req.DryRun = true
 	previews, err := s.eraseUnskipped(c, req, users)
@@ -185,7 +184,7 @@ func (s *Server) checkOnePerson(c *request.Call, req session.EraseUser, users []
 			return c.Ctx.Err()
 		}
 		if separate := separateTenants(&found, keyed); len(separate) > 0 {
-			c.Skipped[i] = session.ErrChangeRefused.With("this ID may be several people, because it occurs in the tenant %q, which has its "+
+			skipped(c)[i] = session.ErrChangeRefused.With("this ID may be several people, because it occurs in the tenant %q, which has its "+
 				"own key, and elsewhere: send tenant_id (--tenant-id) to erase one of them, or all_tenants to erase all", separate[0])
 		}
 	}

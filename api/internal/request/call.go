@@ -106,8 +106,6 @@ type Call struct {
 	Scripted bool
 	// Unfinished is set if a retry must run the handler again, although it has succeeded; see handleOnce.
 	Unfinished bool
-	// Skipped has the reasons why a handler that succeeded has left out some of AuditRule.Targets, by their position.
-	Skipped map[int]error
 	// staleCookies is set if the browser may have further token cookies, besides the one that this request uses.
 	staleCookies bool
 	hasAPIKey    bool // SentKey is neither the console's nor the cluster key
