@@ -128,7 +128,6 @@ func appendEvent(c *request.Call, dst []byte, e *session.Event) []byte {
 	dst = append(dst, '"')
 	dst = appendOptional(append(dst, `,"user_id":`...), e.UserID)
 	dst = appendOptional(append(dst, `,"tenant_id":`...), e.TenantID)
-	dst = appendTenantHasKey(c, dst, &session.Session{TenantID: e.TenantID})
 	dst = strconv.AppendUint(append(dst, `,"version":`...), e.Version, 10)
 	dst = appendOptional(append(dst, `,"reason":`...), e.Reason)
 	if e.Store != "" {

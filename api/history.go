@@ -37,7 +37,7 @@ func (s *Server) history(c *request.Call) error {
 		return err
 	}
 	c.Index = page.Index
-	body := appendEvents(c, nil, page.Events)
+	body := appendKeyedTenants(c, appendEvents(c, nil, page.Events), page.Events)
 	if page.Next != (session.EventID{}) {
 		body = request.AppendString(append(body, `,"next":`...), page.Next.String())
 	}

@@ -30,9 +30,11 @@ func (s *Server) list(c *request.Call) error {
 	if !access.AllUsers && req.TenantID != "" {
 		return session.ErrForbidden.With("the sessions of a tenant need a service key without Holdfast-Session")
 	}
-	if access.Person, err = personInQuery(c, req.TenantID); err != nil {
+	person, err := personInQuery(c, req.TenantID)
+	if err != nil {
 		return err
 	}
+	access.Person = &person
 	if req.UserID, err = access.User(req.UserID); err != nil {
 		return err
 	}
@@ -46,7 +48,7 @@ func (s *Server) list(c *request.Call) error {
 	if err != nil {
 		return err
 	}
-	owned, err := s.ownedItems(c, req.UserID, access.Person, page.Index)
+	owned, err := s.ownedItems(c, req.UserID, person, page.Index)
 	if err != nil {
 		return err
 	}
@@ -96,7 +98,7 @@ func (s *Server) search(c *request.Call) error {
 func (s *Server) readPage(c *request.Call, req session.List, access session.Access) (session.Page, error) {
 	req.Caller = &access
 	page, err := s.sessions.List(c.Ctx, req)
-	if eventTenant(c, access) != "" || access.Person.Rest { // the user ID's total includes other tenants
+	if eventTenant(c, access) != "" || access.Person != nil && access.Person.Rest { // the user ID's total includes other tenants
 		page.Total = 0
 	}
 	if access.TenantID == session.NoTenant || access.TenantID != "" && req.UserID != "" { // a user's index spans all tenants

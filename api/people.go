@@ -118,6 +118,21 @@ func appendTenantHasKey(c *request.Call, dst []byte, x *session.Session) []byte 
 	return dst
 }
 
+// appendKeyedTenants is appendTenantHasKey for a page of events. The field is beside them, because an event never changes.
+func appendKeyedTenants(c *request.Call, dst []byte, events []session.Event) []byte {
+	keyed := c.KeyedTenants()
+	if !seesAllPeople(c) || !keyed.Any() {
+		return dst
+	}
+	var tenants []string
+	for _, e := range events {
+		if keyed.Has(e.TenantID) {
+			tenants = append(tenants, e.TenantID)
+		}
+	}
+	return request.AppendTexts(append(dst, `,"keyed_tenants":`...), session.SortedKeys(tenants))
+}
+
 // reachedTenants returns the JSON fields that say where a logout of everybody with a user ID will end sessions. After an error, it
 // returns none, because the logout must succeed without them.
 func (s *Server) reachedTenants(c *request.Call, req *session.RevokeUser) []byte {

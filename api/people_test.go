@@ -42,16 +42,19 @@ func TestPeople_AreSeparatedByTenantKeys(t *testing.T) {
 	wantFields(t, get("/api/people/?user_id=u1"), map[string]string{
 		"people": `[{"name":"zoe","sessions":2,"tenant_has_key":false},{"sessions":1,"tenant_has_key":true,"tenant_id":"acme"}]`,
 	})
-	for _, list := range []string{"/api/sessions/?user_id=u1", "/api/history/?user_id=u1"} {
-		for query, hasKey := range map[string]string{"&tenant_id=acme": "true", "&tenant_has_key=false": "false"} {
-			body := n.Do("GET", list+query, "", Bearer(n.Service)).Want(200).Has(`"tenant_has_key":` + hasKey).Body
-			if strings.Count(body, `"tenant_has_key":`) != strings.Count(body, `"tenant_has_key":`+hasKey) || strings.Contains(body, `"total"`) {
-				t.Errorf("%s%s covers the other person: %s", list, query, body)
-			}
+	for query, want := range map[string]struct{ hasKey, other, keyed string }{
+		"&tenant_id=acme": {"true", "globex", `["acme"]`}, "&tenant_has_key=false": {"false", "acme", `[]`},
+	} {
+		list := n.Do("GET", "/api/sessions/?user_id=u1"+query, "", Bearer(n.Service)).Want(200).Has(`"tenant_has_key":` + want.hasKey).Body
+		history := n.Do("GET", "/api/history/?user_id=u1"+query, "", Bearer(n.Service)).Want(200).Has(`"keyed_tenants":` + want.keyed).Body
+		if strings.Contains(list+history, `"tenant_id":"`+want.other) || strings.Contains(list, `"total"`) {
+			t.Errorf("%s covers the other person: %s %s", query, list, history)
 		}
+	}
+	for _, list := range []string{"/api/sessions/?user_id=u1", "/api/history/?user_id=u1"} {
 		for _, caller := range []string{Bearer(n.key), Token(n.own.token)} {
 			n.Do("GET", list+"&tenant_has_key=false", "", caller).Want(403)
-			if body := n.Do("GET", list, "", caller).Want(200).Body; strings.Contains(body, "tenant_has_key") {
+			if body := n.Do("GET", list, "", caller).Want(200).Body; strings.Contains(body, "tenant_has_key") || strings.Contains(body, "keyed_tenants") {
 				t.Errorf("a limited caller learns about keys: %s", body)
 			}
 		}

@@ -191,7 +191,7 @@ func TestToken_ReadsEventsOfAllTenantsWithoutLimitedKeys(t *testing.T) {
 // of its own, which is "live", "ended", or "foreign". It returns the responses, without the values that are new each time.
 func (n *tenantNode) transcript(key, tenant, state string) map[string][]string {
 	varying := regexp.MustCompile(`[\w.-]{22,}|\d[\d:TZ.-]{3,}|"(index|next)":[^,}]*|` +
-		`,\\?"(tenant_id|tenant_has_key|tenants|confined|items_hidden|total|searched_\w+)\\?":[^,}]*`) // these depend on the key's limit, as documented
+		`,\\?"(tenant_id|tenant_has_key|tenants|keyed_tenants|confined|items_hidden|total|searched_\w+)\\?":[^,}]*`) // these depend on the key's limit, as documented
 	all := make(map[string][]string)
 	for _, path := range tenantDocument().Paths.InMatchingOrder() {
 		operations := tenantDocument().Paths.Value(path).Operations()

@@ -681,6 +681,7 @@ paths:
                 properties:
                   events: {type: array, items: {$ref: "#/components/schemas/Event"}}
                   next: {type: string, description: "Pass it with the next request to get the next page."}
+                  keyed_tenants: {type: array, items: {type: string}, description: "The tenants on this page that have or had a tenant key. Present for a key that reaches all tenants, if the cluster has tenant keys."}
                   complete_since: {type: string, format: date-time, description: No event from this time or later is missing.}
         default: {$ref: "#/components/responses/Problem"}
   /api/introspect/:
@@ -3620,7 +3621,6 @@ components:
         session_id: {type: string, description: Empty for a rejected login.}
         user_id: {type: [string, "null"], description: "The user's ID."}
         tenant_id: {type: [string, "null"], description: "The tenant's ID."}
-        tenant_has_key: {$ref: "#/components/schemas/Session/properties/tenant_has_key"}
         version: {type: integer, minimum: 0, description: "Version of the session's data after the change; 0 for a rejected login."}
         reason: {type: [string, "null"], description: "The reason for the types `revoked`, `evicted`, `suspicious`, and `refused`; `step_up` for `rotated`."}
         act:

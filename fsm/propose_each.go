@@ -42,7 +42,7 @@ func (s *Sessions) reachable(ctx context.Context, a *session.Actor, access sessi
 
 // hasNamesake reports whether the caller is or names one person, whose user ID also has sessions that the caller must not touch.
 func (s *Sessions) hasNamesake(ctx context.Context, access session.Access, user string) (found bool, err error) {
-	if access.UserID == "" && !access.Person.IsOne() {
+	if access.UserID == "" && access.Person == nil {
 		return false, nil
 	}
 	err = s.eachOf(ctx, format.UserPrefix(user), 0, func(rec *format.SessionRecord, _ bool) error {

@@ -34,7 +34,7 @@ type Access struct {
 	UserID   string   // the caller's user; empty with AllUsers, and for an anonymous session
 	TenantID string   // the only tenant that the caller can reach, or NoTenant; empty if there is no such limit
 	Home     string   // the tenant of the caller's session or login JWT
-	Person   Person   // the person whom a key's request names; the state machine never has one
+	Person   *Person  // the person whom a key's request names, or nil; the state machine never has one
 
 	service, forUser bool
 }
@@ -65,7 +65,7 @@ func (a *Actor) Access(own *Session) Access {
 // missing, so that nobody can probe for IDs. A user doesn't see the confined sessions of another
 // tenant, because the user who has the same ID there may be somebody else.
 func (a Access) Sees(s *Session) bool {
-	return a.Reaches(s) && a.Person.Has(s) && (a.AllUsers || !s.Confined || s.TenantID == a.Home)
+	return a.Reaches(s) && (a.Person == nil || a.Person.Has(s)) && (a.AllUsers || !s.Confined || s.TenantID == a.Home)
 }
 
 // Reaches is Sees without the rule for confined sessions. That is enough for an API key by itself,

@@ -112,7 +112,7 @@ inChromium('people who share a user ID', () => {
     url.searchParams.delete('tenant_has_key')
     if (url.pathname === '/api/history/') url.searchParams.delete('tenant_id')
     const json = await ask<object>(first, url.pathname + url.search, { key: keys.support })
-    return route.fulfill({ body: JSON.stringify(json, (name, value: unknown) => (name === 'tenant_has_key' ? undefined : value)) })
+    return route.fulfill({ body: JSON.stringify(json, (name, value: unknown) => (['tenant_has_key', 'keyed_tenants'].includes(name) ? undefined : value)) })
   }
 
   test('an older node never makes one person of two', async () => {

@@ -19,14 +19,14 @@ type historyPage struct {
 	Events []json.RawMessage `json:"events"`
 	Next   string            `json:"next"`
 	Since  time.Time         `json:"complete_since"`
+	Keyed  []string          `json:"keyed_tenants"` // nil without tenant keys
 }
 
 // historyEvent holds the fields of an event that the table shows.
 type historyEvent struct {
 	eventView
-	TenantID     string `json:"tenant_id"`
-	TenantHasKey *bool  `json:"tenant_has_key"` // nil without tenant keys
-	Device       struct {
+	TenantID string `json:"tenant_id"`
+	Device   struct {
 		IP    string `json:"ip"`
 		Name  string `json:"name"`
 		Label string `json:"label"`
@@ -37,9 +37,9 @@ type historyEvent struct {
 // asks for the next one.
 func History(ctx context.Context, r *remote.Remote, c output.Console, user, tenant string) error {
 	list, table := &output.ListWriter{W: c.Out}, &output.TableWriter{W: c.Out}
-	write := func(page []json.RawMessage) error { return writeHistory(table, page) }
+	write := func(page historyPage) error { return writeHistory(table, page) }
 	if r.Output == output.JSON {
-		write = list.Write
+		write = func(page historyPage) error { return list.Write(page.Events) }
 	}
 	who := target{User: user, Tenant: tenant}
 	for found, cursor := false, ""; ; {
@@ -47,7 +47,7 @@ func History(ctx context.Context, r *remote.Remote, c output.Console, user, tena
 		if err != nil {
 			return err
 		}
-		if err := write(page.Events); err != nil {
+		if err := write(page); err != nil {
 			return err
 		}
 		found, cursor = found || len(page.Events) > 0, page.Next
@@ -97,23 +97,22 @@ func (t target) hasHistory(ctx context.Context, r *remote.Remote) (bool, error) 
 }
 
 // writeHistory prints a page. The first page decides whether the table shows tenants: it does if the cluster has tenant keys.
-func writeHistory(to *output.TableWriter, events []json.RawMessage) error {
+func writeHistory(to *output.TableWriter, page historyPage) error {
 	header := []any{"time", "event", "reason", "device", "ip", "session", "tenant"}
-	columns := len(header) - 1
-	rows := make([][]any, 0, len(events))
-	for _, raw := range events {
+	if page.Keyed == nil {
+		header = header[:len(header)-1]
+	}
+	rows := make([][]any, 0, len(page.Events))
+	for _, raw := range page.Events {
 		var e historyEvent
 		if err := json.Unmarshal(raw, &e); err != nil {
 			return fmt.Errorf("cannot decode an event: %w", err)
-		}
-		if e.TenantHasKey != nil {
-			columns = len(header)
 		}
 		device := cmp.Or(e.Device.Label, e.Device.Name)
 		rows = append(rows, []any{e.Time.Format(output.TimeFormat), e.Type, e.Reason, device, e.Device.IP, e.SessionID, e.TenantID})
 	}
 	if to.Header == nil {
-		to.Header = header[:columns]
+		to.Header = header
 	}
 	for i := range rows {
 		rows[i] = rows[i][:len(to.Header)]

@@ -165,7 +165,8 @@ export async function findAlike(kind: 'user' | 'tenant', id: string, signal?: Ab
  * node returns after 10,000 events of other people with the same ID, or of other sessions.
  */
 export async function readHistory(person: Person, session: string | undefined, options: PageOptions, signal?: AbortSignal): Promise<HistoryPage> {
-  const page = await call<HistoryPage>('GET', '/api/history/', { query: { ...selector(person), session_id: session, ...options, consistency: consistency() }, signal })
+  const page = await call<HistoryPage & { keyed_tenants?: string[] }>('GET', '/api/history/', { query: { ...selector(person), session_id: session, ...options, consistency: consistency() }, signal })
+  for (const event of page.events) event.tenant_has_key = page.keyed_tenants?.includes(event.tenant_id ?? '')
   rejectOthers(person, page.events)
   if (page.events.length > 0 || !page.next) return page
   return readHistory(person, session, { ...options, cursor: page.next }, signal)
