@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -142,6 +143,31 @@ func explainUpgrade(err error, who target) error {
 	return err
 }
 
+// logoutReport is the node's response to a logout, plus what the command adds for its JSON output.
+type logoutReport struct {
+	User          string   `json:"user_id"`
+	Revoked       uint64   `json:"revoked"`
+	Tenant        string   `json:"tenant_id,omitempty"`
+	Tenants       []string `json:"tenants,omitempty"`
+	WithoutTenant bool     `json:"without_tenant,omitempty"`
+	Index         uint64   `json:"index"`
+	AppliedOn     []string `json:"applied_on"`
+	Missing       []string `json:"missing"`
+	Found         *person  `json:"found,omitempty"`
+	Deleted       uint64   `json:"deleted_items,omitempty"`
+	ownedItems
+}
+
+func (l *logoutReport) writeText(w io.Writer, namespaces []string, waited bool) {
+	fmt.Fprintf(w, "revoked %d session(s)%s\n", l.Revoked, cmp.Or(inTenant(l.Tenant), inTenants(l.Tenants, l.WithoutTenant)))
+	if len(namespaces) > 0 {
+		fmt.Fprintf(w, "deleted %s in %s\n", output.Count(int(l.Deleted), "item"), output.Listed(namespaces))
+	}
+	if waited {
+		fmt.Fprintf(w, "applied on: %s\n", output.Listed(l.AppliedOn))
+	}
+}
+
 // revokeUser ends all sessions of a target. Its result has an error if there are none, and another tenant may have been
 // meant. With o.Wait, it also lists the nodes that already reject these sessions, and fails if a node may still accept
 // them. If a search has found the user, the JSON output includes that person.
@@ -151,19 +177,7 @@ func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, who tar
 	if o.Wait {
 		path += "?wait=all"
 	}
-	var done struct {
-		User          string   `json:"user_id"`
-		Revoked       uint64   `json:"revoked"`
-		Tenant        string   `json:"tenant_id,omitempty"`
-		Tenants       []string `json:"tenants,omitempty"`
-		WithoutTenant bool     `json:"without_tenant,omitempty"`
-		Index         uint64   `json:"index"`
-		AppliedOn     []string `json:"applied_on"`
-		Missing       []string `json:"missing"`
-		Found         *person  `json:"found,omitempty"`
-		Deleted       uint64   `json:"deleted_items,omitempty"`
-		ownedItems
-	}
+	var done logoutReport
 	if err := r.Send(ctx, http.MethodPost, path, who.logoutBody(), &done); err != nil {
 		return loggedOut{err: unsentError{explainInvalid(explainUpgrade(err, who), who.User, like)}}
 	}
@@ -184,19 +198,10 @@ func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, who tar
 	}
 	done.User, done.Tenant, done.Found, done.Deleted = who.User, who.Tenant, found, deleted
 	done.Owned = slices.DeleteFunc(done.Owned, func(name string) bool { return slices.Contains(namespaces, name) })
-	if r.Output == output.JSON {
-		if err := output.WriteJSON(c.Out, done); err != nil {
-			return loggedOut{err: err}
-		}
-	} else {
-		where := cmp.Or(inTenant(who.Tenant), inTenants(done.Tenants, done.WithoutTenant))
-		fmt.Fprintf(c.Out, "revoked %d session(s)%s\n", done.Revoked, where)
-		if len(namespaces) > 0 {
-			fmt.Fprintf(c.Out, "deleted %s in %s\n", output.Count(int(deleted), "item"), output.Listed(namespaces))
-		}
-		if o.Wait {
-			fmt.Fprintf(c.Out, "applied on: %s\n", output.Listed(done.AppliedOn))
-		}
+	if r.Output != output.JSON {
+		done.writeText(c.Out, namespaces, o.Wait)
+	} else if err := output.WriteJSON(c.Out, done); err != nil {
+		return loggedOut{err: err}
 	}
 	if found != nil && (done.Hidden || who.Keyless || o.Tenant != "") { // the remedy's bare ID could reach other people
 		done.say(c, target{User: who.User, Tenant: found.TenantID, Keyless: who.Keyless})
