@@ -44,7 +44,7 @@ type eraseRequest struct {
 	allTenants bool
 }
 
-// readErasure reads the body, and leaves it readable.
+// readErasure parses the request. It puts the body back, because both the audit trail and the handler read it.
 func readErasure(c *request.Call) (req eraseRequest, err error) {
 	body, err := c.ReadBody(false)
 	if err != nil {

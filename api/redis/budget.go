@@ -52,7 +52,7 @@ func (c *conn) reserve(bytes int) bool {
 	return true
 }
 
-// release returns the share of a command that has ended.
+// release gives a finished command's memory back to the node's budget.
 func (c *conn) release() {
 	if c.share.bytes > 0 && !c.share.forInput {
 		c.srv.budget.taken.Release(int64(c.share.bytes))

@@ -11,7 +11,7 @@ import (
 const (
 	maxArguments    = 1 << 16 // of one command
 	maxCommandBytes = 1 << 20 // of all its arguments
-	// A command that works in parts may be longer.
+	// Commands that handle their keys in parts, such as MGET and DEL, have higher limits.
 	maxArgumentsInParts = 1 << 18
 	maxBytesInParts     = 16 << 20
 

@@ -85,7 +85,7 @@ class Lock:
         ``additional_time`` from now. Raises a LockError if it has expired already.
         """
         etag = self._etag()
-        # The holder keeps the time itself. Nodes report whole seconds, so each extension would lose a fraction.
+        # Use our own record of the expiry. Nodes report whole seconds, so each extension would lose a fraction.
         now = time.monotonic()
         seconds = float(additional_time) + (0 if replace_ttl else self._held.expiry - now)
         # A touch keeps the ETag, so the holder keeps the lock even if the response is lost.

@@ -319,5 +319,5 @@ var listClient = httpclient.New(httpclient.WithPings(&http.Transport{
 	MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Second, DialTLSContext: dialTLS,
 }), 0)
 
-// AskClient sends all requests except those of lists and the transfers of archives.
+// AskClient opens a new connection for each request. Commands for lists of users and transfers of backups use other clients.
 var AskClient = httpclient.New(httpclient.WithPings(&http.Transport{Proxy: nil, DisableKeepAlives: true, DialTLSContext: dialTLS}), 0)

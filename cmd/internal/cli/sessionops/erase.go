@@ -236,7 +236,8 @@ func (e *EraseUser) checkMeant(ctx context.Context, r *remote.Remote, one *erasu
 	return cmp.Or(err, checkMeant(one.user, like))
 }
 
-// confirm asks whether to erase a user, unless --yes is set. Only an answer can erase an ID that may be several people.
+// confirm asks whether to erase a user, unless --yes is set. An ID that may be several people always needs
+// a typed answer, so --yes skips it.
 func (e *EraseUser) confirm(ctx context.Context, c output.Console, one *erasure) error {
 	severalPeople := len(one.found.Separate) > 0
 	if severalPeople && (e.yes || !c.Interactive()) {
