@@ -103,7 +103,7 @@ inChromium('on three real nodes', () => {
       while (texts.nextNode()) found.push(texts.currentNode as Text)
       for (const text of found) text.replaceWith(Object.assign(document.createElement('font'), { textContent: text.data }))
     })
-    await page.route('**/cluster/**', () => {}) // no response, and no error
+    await staff.routeForNow('**/cluster/**', () => {}) // no response, and no error
     await page.clock.fastForward('03:00:00') // the laptop sleeps
     await heading.getByText('No response from this node. Last response: 3 h ago.').waitFor()
     expect(await heading.innerText()).not.toContain('Healthy')

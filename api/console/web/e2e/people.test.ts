@@ -121,7 +121,7 @@ inChromium('people who share a user ID', () => {
     const staff = await arrive('/sessions', { key: keys.support })
     const { page } = staff
     const dialog = page.getByRole('dialog')
-    await page.route('**/api/**', asOlderNode)
+    await staff.routeForNow('**/api/**', asOlderNode)
     await staff.open('/sessions?q=8')
     await expect.poll(async () => (await page.getByRole('rowheader').getByRole('link').allInnerTexts()).sort()).toEqual(['dee', 'max', 'zoe'])
     for (const query of ['user=8', 'user=8&tenant=', 'user=8&tenant=lists']) {

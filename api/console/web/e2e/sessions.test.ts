@@ -261,7 +261,7 @@ inChromium('sessions on three real nodes', () => {
     const staff = await arrive('/sessions?user=dora')
     const { page } = staff
     await staff.press('Log out dora on Firefox on Linux')
-    await page.route('**/api/**', (route) => route.fulfill({ status: 503, contentType: 'application/problem+json', body: '{"code":"no_leader","detail":"the cluster has no leader"}' }))
+    await staff.routeForNow('**/api/**', (route) => route.fulfill({ status: 503, contentType: 'application/problem+json', body: '{"code":"no_leader","detail":"the cluster has no leader"}' }))
     const confirm = page.getByRole('dialog').getByRole('button', { name: 'Log out this device' })
     await confirm.click()
     await page.getByRole('dialog').getByText('The cluster has no leader.').waitFor()
@@ -316,7 +316,7 @@ inChromium('sessions on three real nodes', () => {
     await dialog.getByText('Enter both a date and a time, or clear the field.').waitFor()
 
     await before.fill('2020-01-01T00:00')
-    await page.route(/dry_run/, (route) => before.clear().then(() => route.continue()), { times: 1 }) // while the node counts
+    await staff.routeForNow(/dry_run/, (route) => before.clear().then(() => route.continue()), { times: 1 }) // while the node counts
     await staff.press('Count the sessions')
     await dialog.getByText(/This logs out everyone in acme whose session was created before .*2020/).waitFor()
     await staff.press('Log them out')
@@ -332,7 +332,7 @@ inChromium('sessions on three real nodes', () => {
     const dialog = page.getByRole('dialog')
     await page.getByRole('navigation', { name: 'Pages' }).getByRole('link', { name: 'Sessions' }).click()
     await staff.press('Log everyone out')
-    await page.route(/dry_run/, (route) => page.keyboard.press('Escape').then(() => dialog.waitFor({ state: 'detached' })).then(() => route.continue()), { times: 1 })
+    await staff.routeForNow(/dry_run/, (route) => page.keyboard.press('Escape').then(() => dialog.waitFor({ state: 'detached' })).then(() => route.continue()), { times: 1 })
     await Promise.all([page.waitForEvent('requestfinished', (request) => request.url().includes('dry_run')), staff.press('Count the sessions')])
 
     await staff.press('Log everyone out')

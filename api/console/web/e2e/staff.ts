@@ -60,6 +60,15 @@ export class Staff {
     await this.page.getByRole('button', { name, exact: true }).click()
   }
 
+  /**
+   * Is `page.route` for a route that ends before its page does. Chromium can lose a request that starts while Playwright
+   * turns interception off, so a second route, which matches nothing, keeps it on.
+   */
+  async routeForNow(...args: Parameters<Page['route']>): Promise<void> {
+    await this.page.context().route('about:never', (route) => route.continue())
+    await this.page.route(...args)
+  }
+
   /** Presses "CSV", and returns the lines of the file. */
   async exported(): Promise<string[]> {
     const [file] = await Promise.all([this.page.waitForEvent('download'), this.press('CSV')])
