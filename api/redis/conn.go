@@ -125,7 +125,10 @@ func (c *conn) executeInput() {
 		c.pending.args = args
 		switch {
 		case errors.Is(err, resp.ErrIncomplete):
-			return
+			if !c.receivesOversized() {
+				return
+			}
+			c.parser.Skip() // its rejection must not wait for the budget
 		case errors.Is(err, resp.ErrTooLarge):
 			c.reject(errLongCommand)
 		case err != nil:
@@ -136,6 +139,15 @@ func (c *conn) executeInput() {
 			c.execute(command)
 		}
 	}
+}
+
+// receivesOversized reports whether the incomplete command is large, although only those that work in parts may be.
+func (c *conn) receivesOversized() bool {
+	if len(c.in.bytes()) < smallInputBytes {
+		return false
+	}
+	cmd := c.srv.find(c.parser.Name(c.in.bytes()))
+	return cmd == nil || cmd.flags&inParts == 0
 }
 
 // send sends the replies that were written.

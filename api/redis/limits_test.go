@@ -247,8 +247,17 @@ func TestBudget_SlowClientsLoseItOnlyToOthers(t *testing.T) {
 				synctest.Wait()
 				began := time.Now()
 				c.wantPipeline("GET "+strings.Join(keys[:3], ", GET ")+", SET k v", `", ", ", OK`)
+				for _, command := range [][]string{
+					{"SET", "k", strings.Repeat("x", 5<<20)},
+					with("MSET", slices.Repeat([]string{"k", strings.Repeat("x", 100_000)}, 50)),
+				} {
+					if got := c.do(command...); !strings.Contains(got, "a value can have 512 KiB") {
+						t.Errorf("an oversized %s got %.100s", command[0], got)
+					}
+				}
+				c.want(`"v"`, "GET", "k")
 				if waited := time.Since(began); waited > 0 {
-					t.Errorf("small commands waited for %v", waited)
+					t.Errorf("small commands and rejections waited for %v", waited)
 				}
 				c.Send(with("MGET", keys[:10])...)
 				must.Do(t, c.Flush())

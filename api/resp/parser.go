@@ -100,6 +100,17 @@ func (p *Parser) Next(b []byte, args [][]byte) (_ [][]byte, used int, err error)
 	return args, used, nil
 }
 
+// Name returns the first argument of the incomplete command in b, or nil if that argument is incomplete too.
+func (p *Parser) Name(b []byte) []byte {
+	if p.left == 0 || p.tooLarge || len(p.bounds) == 0 {
+		return nil
+	}
+	return b[p.bounds[0]:p.bounds[1]]
+}
+
+// Skip treats the incomplete command as one that has exceeded the limits.
+func (p *Parser) Skip() { p.tooLarge = true }
+
 // beginArgument parses the length of the next argument.
 func (p *Parser) beginArgument(b []byte) error {
 	if p.pos >= len(b) {
