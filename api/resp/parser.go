@@ -5,9 +5,9 @@ import (
 	"fmt"
 )
 
-// Limits of the protocol. A command beyond them ends the connection, because it cannot be meant.
+// Limits of the protocol, as in Redis 7. A command beyond them ends the connection, so some clients resend it forever.
 const (
-	maxArguments     = 1 << 20
+	maxArguments     = 1<<31 - 1
 	maxArgumentBytes = 512 << 20
 	maxInlineBytes   = 64 << 10
 )

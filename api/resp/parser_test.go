@@ -67,7 +67,7 @@ func TestParser_HandlesAnyChunkSize(t *testing.T) {
 		{"no argument", "*1\r\n:1\r\n", normal, []string{"Protocol error: expected '$', got ':'"}},
 		{"no number", "*x\r\n", normal, []string{"Protocol error: invalid multibulk length"}},
 		{"a number without an end", "*1" + strings.Repeat("0", 50), normal, []string{"Protocol error: invalid multibulk length"}},
-		{"far too many arguments", "*1048577\r\n", normal, []string{"Protocol error: invalid multibulk length"}},
+		{"far too many arguments", "*2147483648\r\n", normal, []string{"Protocol error: invalid multibulk length"}},
 		{"a negative length", "*1\r\n$-1\r\n", normal, []string{"Protocol error: invalid bulk length"}},
 		{"a length beyond the protocol", "*1\r\n$536870913\r\n", normal, []string{"Protocol error: invalid bulk length"}},
 		{
@@ -76,6 +76,7 @@ func TestParser_HandlesAnyChunkSize(t *testing.T) {
 			[]string{`["a"]`, ErrTooLarge.Error(), `["b"]`},
 		},
 		{"many arguments", "*5\r\n" + strings.Repeat("$1\r\nx\r\n", 5) + "*1\r\n$1\r\nb\r\n", normal, []string{ErrTooLarge.Error(), `["b"]`}},
+		{"two million arguments are skipped", "*2000000\r\n$3\r\nDEL\r\n", normal, nil},
 		{"many arguments before AUTH", "*3\r\n", strict, []string{"Protocol error: unauthenticated multibulk length"}},
 		{"many words before AUTH", "a b c\r\n", strict, []string{"Protocol error: unauthenticated multibulk length"}},
 		{"a long argument before AUTH", "*2\r\n$3\r\nGET\r\n$8\r\n", strict, []string{"Protocol error: unauthenticated bulk length"}},
