@@ -120,10 +120,16 @@ func (c *Call) IgnoredParameters() string {
 	return strings.Join(names, " ")
 }
 
-// NoTenantInQuery rejects a write for a user whose query names a tenant. Ignoring it would change every person who has the user ID.
-func (c *Call) NoTenantInQuery(remedy string) error {
-	if strings.Contains(strings.ToLower(c.IgnoredParameters()), "tenant") {
-		return session.ErrInvalidRequest.With("nothing was changed, because this call takes no tenant in its query: %s", remedy)
+// NoIgnoredTenant rejects a request that names a tenant where nothing reads it: in the query, or in the body of a DELETE.
+// Ignoring the tenant could log out or change somebody whom the caller wants to spare.
+func (c *Call) NoIgnoredTenant(remedy string) error {
+	place, ignored := "query", c.IgnoredParameters()
+	if c.Request.Method == http.MethodDelete && c.Request.ContentLength != 0 {
+		body, _ := c.ReadAll() // an unreadable body must not prevent a logout
+		place, ignored = "query or body", ignored+" "+string(body)
+	}
+	if strings.Contains(strings.ToLower(ignored), "tenant") {
+		return session.ErrInvalidRequest.With("nothing was changed, because this call takes no tenant in its %s: %s", place, remedy)
 	}
 	return nil
 }

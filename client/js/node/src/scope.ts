@@ -70,11 +70,23 @@ export class Scope {
     content?: object | string,
     more: Headers = {},
   ): Promise<Answer> {
+    if (method === "DELETE") {
+      this.rejectTenant(options);
+    }
     const headers = { ...(content ? json : {}), "Idempotency-Key": idempotencyKey, ...more };
     const body = typeof content === "string" || content instanceof Uint8Array ? content : content && wellFormedJSON(content);
     // Store the log index of a rejected write, too: a read after a conflict must include the change that caused it.
     const note = ({ index }: Answer): void => this.transport.written.note(subjectOf(path, this.token), index);
     return this.#call({ method, path, headers, body }, options, note);
+  }
+
+  /** Throws if the options of a logout name a tenant, or the context does where no credential selects the person. */
+  rejectTenant(options: object): void {
+    const names = Object.keys(this.#credential ? options : { ...this.#context, ...options });
+    if (names.some((name) => /tenant/i.test(name))) {
+      const detail = "this call takes no tenant: use a client with the tenant's key";
+      throw new HoldfastError({ code: "invalid_request", detail });
+    }
   }
 
   /** Returns the headers that say how recent a response must be. */

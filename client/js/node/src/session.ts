@@ -1,6 +1,5 @@
 import type { Answer } from "./transport/answer.js";
 import { withDurations } from "./duration.js";
-import { HoldfastError } from "./errors.js";
 import { follow } from "./follow.js";
 import type { Context, PageOptions, RevokeAllOptions, WriteOptions } from "./options.js";
 import { pastedId } from "./pasted.js";
@@ -135,9 +134,7 @@ export async function listSessions<Data extends object>(
 }
 
 export async function revokeAll(scope: Scope, body: object, { wait, ...options }: RevokeAllOptions): Promise<Revoked> {
-  if (Object.keys(options).some((name) => /tenant/i.test(name))) {
-    throw new HoldfastError({ code: "invalid_request", detail: "revokeAll takes no tenant: use a client with the tenant's key" });
-  }
+  scope.rejectTenant(options);
   const answer = await scope.write("POST", withQuery("/api/sessions/invalidate-all/", { wait }), options, body);
   const revoked = answer.json<Revoked>();
   if (!wait) {

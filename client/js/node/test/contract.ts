@@ -325,9 +325,17 @@ export function contract(open: () => Promise<Subject>): void {
       expect(dead).toEqual({ active: false });
     });
 
-    test("revokeAll rejects a tenant instead of ignoring it", async () => {
+    test("a logout rejects a tenant instead of ignoring it", async () => {
       const options: object = { tenantId: "acme" };
-      await expect(holdfast.user("ada").revokeAll(options)).rejects.toMatchObject({ code: "invalid_request" });
+      const { id } = await logIn();
+      for (const logOut of [
+        () => holdfast.user("ada").revokeAll(options),
+        () => holdfast.user("ada", options).revokeAll(),
+        () => holdfast.byId(id).revoke(options),
+        () => holdfast.byId(id, options).revoke(),
+      ]) {
+        await expect(logOut()).rejects.toMatchObject({ code: "invalid_request" });
+      }
     });
 
     test.for([undefined, null, ""])("reaches nothing with %j in place of a user, an owner, or a token", async (missing) => {
