@@ -182,7 +182,7 @@ func TestSweep_CanceledReportsPartialCount(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	out, err := l.Members[0].SweepWith(ctx, false)
-	WantCode(t, err, session.CodeOverloaded)
+	WantCode(t, err, session.CodeOutcomeUnknown)
 	if out.Count != fsm.SweepBatch {
 		t.Errorf("%d swept", out.Count)
 	}

@@ -88,12 +88,30 @@ func TestCommands_PrintNodeResponses(t *testing.T) {
 }
 
 func TestCommands_SkipUnavailableNode(t *testing.T) {
-	draining := httptest.NewServer(responding(503, `{"code":"draining","detail":"This node is going away."}`))
-	defer draining.Close()
-	well := httptest.NewServer(responding(200, `{"expired":1}`))
-	defer well.Close()
-	if code, _, errs := holdfast(t, nil, "cleanup", "--key", "hfo_secret", "--addr", draining.URL+","+well.URL); code != exitDone {
-		t.Error(code, errs)
+	serve := func(handler http.HandlerFunc) string {
+		node := httptest.NewServer(handler)
+		t.Cleanup(node.Close)
+		return node.URL
+	}
+	draining := serve(responding(503, `{"code":"draining","detail":"This node is going away."}`))
+	unfinished := serve(responding(503, `{"code":"outcome_unknown"}`))
+	dying := serve(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+	well := serve(responding(200, `{"expired":1,"tenants":["shop"]}`))
+	const logout = "sessions revoke-user ada --tenant-id shop"
+	for _, c := range []struct {
+		args, first string
+		tooLow      bool // whether the count may lack the first node's work
+	}{
+		{"cleanup", draining, false},
+		{"cleanup", unfinished, true},
+		{logout, testkit.DeadAddr(t), false},
+		{logout, dying, true},
+		{"sessions revoke-user ada", dying, false}, // one command, whose count a retry gets again
+	} {
+		code, _, errs := holdfast(t, []string{"HOLDFAST_KEY=hfo_secret", "HOLDFAST_ADDR=" + c.first + "," + well}, strings.Fields(c.args)...)
+		if code != exitDone || strings.Contains(errs, "may be too low") != c.tooLow || c.tooLow && strings.Contains(errs, "found no") {
+			t.Errorf("%+v: exit code %d: %s", c, code, errs)
+		}
 	}
 }
 

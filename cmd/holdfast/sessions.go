@@ -263,13 +263,17 @@ func (p *program) cleanupVerb() *cobra.Command {
 			var swept struct {
 				Expired uint64 `json:"expired"`
 			}
-			if err := r.Ask(ctx, http.MethodPost, "/cluster/sweep", &swept); err != nil {
+			resumed, err := r.Write(ctx, http.MethodPost, "/cluster/sweep", nil, &swept)
+			if err != nil {
 				return err
+			}
+			if resumed {
+				fmt.Fprintln(p.stderr, "holdfast: the cleanup is complete, but", remote.CountTooLow)
 			}
 			if r.Output == output.JSON {
 				return output.WriteJSON(p.stdout, swept)
 			}
-			_, err := fmt.Fprintf(p.stdout, "removed %d expired session(s) and item(s)\n", swept.Expired)
+			_, err = fmt.Fprintf(p.stdout, "removed %d expired session(s) and item(s)\n", swept.Expired)
 			return err
 		},
 	})

@@ -72,7 +72,7 @@ func (r *Remote) Transfer(ctx context.Context, transfer func(addr string) error)
 			err = transfer(addr)
 		}
 		if err == nil {
-			r.Prefer(i)
+			r.prefer(i)
 		}
 		rejected, responded := errors.AsType[*Rejection](err)
 		if err == nil || responded && rejected.Status/100 != 5 || ctx.Err() != nil {

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -42,7 +43,7 @@ type Remote struct {
 
 	clusterKeyFile string
 	flags          *settings.Flags
-	idempotencyKey string       // see ForOneWrite
+	idempotencyKey string       // shared by all attempts of one write
 	client         *http.Client // see ForList
 }
 
@@ -160,37 +161,49 @@ func (r *Remote) Ask(ctx context.Context, method, path string, out any) error {
 
 // Send is like Ask, but also sends a request body, which it encodes as JSON. Both "in" and "out" may be nil.
 func (r *Remote) Send(ctx context.Context, method, path string, in, out any) error {
+	_, err := r.Write(ctx, method, path, in, out)
+	return err
+}
+
+// Write is like Send, but also reports whether a skipped node may have executed the request, or a part of it.
+func (r *Remote) Write(ctx context.Context, method, path string, in, out any) (resumed bool, err error) {
 	var body []byte
 	if in != nil {
-		var err error
 		if body, err = json.Marshal(in); err != nil {
-			return err
+			return false, err
 		}
 	}
-	once := r.ForOneWrite()
+	once := *r
+	once.idempotencyKey = rand.Text()
 	var faults []error
 	for i, addr := range r.Addrs {
 		err := once.SendOne(ctx, addr, method, path, body, out)
 		rejected, responded := errors.AsType[*Rejection](err)
 		final := responded && (rejected.Status != http.StatusServiceUnavailable || rejected.Code == string(session.CodeUpgradePending))
 		if err == nil || final || ctx.Err() != nil {
-			r.Prefer(i)
-			return err
+			r.prefer(i)
+			return resumed, err
 		}
+		resumed = resumed || mayHaveRun(err)
 		faults = append(faults, err)
 	}
-	return output.OneLine(faults)
+	return resumed, output.OneLine(faults)
 }
 
-// Prefer makes the next call begin with the i-th node.
-func (r *Remote) Prefer(i int) { r.Addrs = slices.Concat(r.Addrs[i:], r.Addrs[:i]) }
-
-// ForOneWrite returns a copy of r whose calls of SendOne share a new Idempotency-Key.
-func (r *Remote) ForOneWrite() *Remote {
-	once := *r
-	once.idempotencyKey = rand.Text()
-	return &once
+// mayHaveRun reports whether a failed request may have had an effect: the node says so, or the connection broke after it was opened.
+func mayHaveRun(err error) bool {
+	if rejected, responded := errors.AsType[*Rejection](err); responded {
+		return rejected.Code == string(session.CodeOutcomeUnknown)
+	}
+	dial, network := errors.AsType[*net.OpError](err)
+	return !network || dial.Op != "dial"
 }
+
+// CountTooLow explains the count of a resumed write that takes several commands.
+const CountTooLow = "the count may be too low, because it leaves out an earlier attempt on another node"
+
+// prefer makes the next call begin with the i-th node.
+func (r *Remote) prefer(i int) { r.Addrs = slices.Concat(r.Addrs[i:], r.Addrs[:i]) }
 
 // ForList returns a copy of r that reuses its connections. If such a connection breaks, net/http may repeat the request,
 // with the same Idempotency-Key.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -95,26 +94,13 @@ func groupByFault(ids []string, faults []error) (groups []error) {
 // revokeOne ends one session. If the outcome on one node is unknown and the next node does not find the session, the first
 // attempt has ended it.
 func revokeOne(ctx context.Context, r *remote.Remote, id session.ID) error {
-	unknown := false
-	var faults []error
-	once := r.ForOneWrite()
-	for i, addr := range r.Addrs {
-		err := once.SendOne(ctx, addr, http.MethodDelete, pathOf(id), nil, nil)
-		rejected, responded := errors.AsType[*remote.Rejection](err)
-		if err == nil || (responded && rejected.Status != http.StatusServiceUnavailable) {
-			r.Prefer(i)
-		}
-		switch {
-		case err == nil, remote.IsNotFound(err) && unknown:
-			return nil
-		case responded && rejected.Status != http.StatusServiceUnavailable, ctx.Err() != nil:
-			return err
-		}
-		// The request may have been executed if the connection broke after it was opened, or if the node says so.
-		dial, network := errors.AsType[*net.OpError](err)
-		reached := !network || dial.Op != "dial"
-		unknown = unknown || (!responded && reached) || (responded && rejected.Code == string(session.CodeOutcomeUnknown))
-		faults = append(faults, err)
+	resumed, err := r.Write(ctx, http.MethodDelete, pathOf(id), nil, nil)
+	rejected, responded := errors.AsType[*remote.Rejection](err)
+	switch {
+	case err == nil, remote.IsNotFound(err) && resumed:
+		return nil
+	case responded && rejected.Status != http.StatusServiceUnavailable, ctx.Err() != nil:
+		return err
 	}
-	return fmt.Errorf("%w: %w", errNoNode, output.OneLine(faults))
+	return fmt.Errorf("%w: %w", errNoNode, err)
 }

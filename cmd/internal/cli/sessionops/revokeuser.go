@@ -47,9 +47,10 @@ func RevokeUsers(ctx context.Context, r *remote.Remote, c output.Console, users 
 
 // loggedOut is the result of one user's logout.
 type loggedOut struct {
-	empty bool // nothing was revoked or deleted, so another user may have been meant
-	owns  bool // the user still has items
-	err   error
+	empty     bool // nothing was revoked or deleted, so another user may have been meant
+	owns      bool // the user still has items
+	uncounted bool // an earlier attempt may have revoked sessions
+	err       error
 }
 
 // isLeft reports whether the logout wasn't tried, or failed for a reason that also concerns the rest of the list.
@@ -118,7 +119,7 @@ func checkEmpty(ctx context.Context, r *remote.Remote, c output.Console, users [
 		return nil, errors.Join(append(doubts, stopped)...)
 	}
 	for i, at := range empty {
-		if doubts[i] == nil && results[at].err == nil && !results[at].owns {
+		if doubts[i] == nil && results[at].err == nil && !results[at].owns && !results[at].uncounted {
 			unmatched = append(unmatched, users[at].User)
 		}
 	}
@@ -178,8 +179,14 @@ func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, who tar
 		path += "?wait=all"
 	}
 	var done logoutReport
-	if err := r.Send(ctx, http.MethodPost, path, who.logoutBody(), &done); err != nil {
+	resumed, err := r.Write(ctx, http.MethodPost, path, who.logoutBody(), &done)
+	if err != nil {
 		return loggedOut{err: unsentError{explainInvalid(explainUpgrade(err, who), who.User, like)}}
+	}
+	// Only the logout of a bare ID is always one command, whose count a retry gets again. A tenant key's response has Hidden.
+	uncounted := resumed && (who.Tenant != "" || who.Keyless || done.Hidden)
+	if uncounted {
+		fmt.Fprintf(c.Err, "holdfast: for %s, %s\n", who, remote.CountTooLow)
 	}
 	namespaces, refused := done.withoutForeign(withoutNone(o.Namespaces))
 	var mistyped error
@@ -211,7 +218,7 @@ func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, who tar
 	if mistyped != nil {
 		return loggedOut{err: mistyped}
 	}
-	result := loggedOut{empty: done.Revoked+deleted == 0, owns: len(done.Owned) > 0}
+	result := loggedOut{empty: done.Revoked+deleted == 0, owns: len(done.Owned) > 0, uncounted: uncounted}
 	if o.Wait && len(done.AppliedOn)+len(done.Missing) == 0 {
 		result.err = errors.New("the sessions were revoked, but no node confirmed that it has applied the change")
 		return result
