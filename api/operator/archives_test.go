@@ -149,6 +149,9 @@ func TestSnapshot_BrokenDownloadFails(t *testing.T) {
 	if s.closes() != 1 || !strings.Contains(n.Log.String(), "the disk is gone") {
 		t.Error("the archive was not closed, or nobody was told")
 	}
+	if got := n.Entries(); len(got) != 2 || !strings.HasSuffix(got[1], "outcome_unknown") {
+		t.Errorf("the audit trail, from which doctor learns of backups: %q", got)
+	}
 }
 
 func TestSnapshot_EndsWithClientOrDrain(t *testing.T) {

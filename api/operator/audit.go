@@ -39,7 +39,7 @@ func (s *Server) HandleAudited(c *request.Call, entry session.AuditEntry) error 
 		}
 	}
 	if err == nil {
-		err = c.Run()
+		err = s.runAudited(c, entry)
 	}
 	if late := lateEntryOf(c); late != nil && !late.written {
 		s.LateAudit.Add(entry)
@@ -53,6 +53,17 @@ func (s *Server) HandleAudited(c *request.Call, entry session.AuditEntry) error 
 		})
 	}
 	return err
+}
+
+// runAudited runs the handler, and records a failure if it aborts the response, as a broken download does.
+func (s *Server) runAudited(c *request.Call, entry session.AuditEntry) error {
+	defer func() {
+		if broken := recover(); broken != nil {
+			s.auditFailure(c, entry, session.ErrOutcomeUnknown)
+			panic(broken)
+		}
+	}()
+	return c.Run()
 }
 
 type skippedKey struct{}

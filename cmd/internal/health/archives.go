@@ -18,7 +18,7 @@ const failedBackupRemedy = "if its --snapshot-dir lacks space, delete old backup
 	"otherwise, check the directory's owner, and read its log: "
 
 const damagedBackupRemedy = "check the disk of its --snapshot-dir; then press Save now on the console's Backups page, " +
-	"or wait for the next scheduled backup"
+	"wait for the next scheduled backup, or delete the file that holdfast snapshot list shows as damaged"
 
 // WithSavedBackup revises the findings of Report if `holdfast snapshot save` has run recently, which the status doesn't show. Such a
 // backup doesn't make up for a schedule that is late, or for a node whose last backup failed or is damaged.
@@ -26,7 +26,9 @@ func WithSavedBackup(found []Finding, s clusterstatus.Status, saved, now time.Ti
 	at := slices.IndexFunc(found, func(f Finding) bool { return f.Remedy == backupRemedy })
 	scheduled := slices.ContainsFunc(s.Members, func(m clusterstatus.Member) bool { return m.Archive != nil && m.Archive.ScheduleSeconds > 0 })
 	if age := max(0, now.Sub(saved)); at >= 0 && !scheduled && age <= BackupDue {
-		found[at] = Well("archives", "the newest backup is %s old, from holdfast snapshot save", duration.Format(age.Round(time.Second)))
+		// The nodes see only the download, and not whether its receiver has kept it.
+		found[at] = Well("archives", "the newest backup is %s old, from holdfast snapshot save, if that command succeeded",
+			duration.Format(age.Round(time.Second)))
 	}
 	return found
 }

@@ -37,17 +37,18 @@ func Save(ctx context.Context, stderr io.Writer, r *remote.Remote, from Source, 
 	if err := checkTarget(path, overwrite); err != nil {
 		return nil, err
 	}
-	response, addr, err := r.Download(ctx, from.path())
-	if err != nil {
-		return nil, err
-	}
-	defer response.Body.Close()
 	// The temporary name is unique, so that two processes that save to the same path do not write to the same file.
+	// The file is created first, because doctor counts every download as a backup.
 	part, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*"+datadir.PartSuffix) // mode 0600
 	if err != nil {
 		return nil, err
 	}
 	_ = durable.InheritOwner(part) // network drives may reject this, and the archive is good nevertheless
+	response, addr, err := r.Download(ctx, from.path())
+	if err != nil {
+		return nil, errors.Join(err, part.Close(), os.Remove(part.Name()))
+	}
+	defer response.Body.Close()
 	info, digest, err := from.receive(ctx, stderr, part, response, to)
 	from.reportDamage(ctx, r, err)
 	if err = errors.Join(err, durable.Close(part)); err != nil {

@@ -83,16 +83,19 @@ func (s *Schedule) knownDamaged(name string) bool {
 	return unmarked || err == nil
 }
 
-// reloadNewest updates the metrics and the cluster's status after a verification.
+// reloadNewest updates the metrics and the cluster's status if the newest archive is or was damaged.
 func (s *Schedule) reloadNewest(ctx context.Context) {
 	for {
 		before := s.last.Load()
 		kept, err := s.archives(ctx)
-		if err != nil || len(kept) == 0 {
+		if err != nil {
 			return
 		}
-		last := describeLatest(kept, time.Now())
-		if before != nil && !before.damaged && !last.damaged {
+		var last *scheduled
+		if len(kept) > 0 {
+			last = describeLatest(kept, time.Now())
+		}
+		if before != nil && !before.damaged && !last.isDamaged() {
 			return
 		}
 		if s.last.CompareAndSwap(before, last) { // fails if an archive was written or verified during the listing
@@ -100,6 +103,8 @@ func (s *Schedule) reloadNewest(ctx context.Context) {
 		}
 	}
 }
+
+func (a *scheduled) isDamaged() bool { return a != nil && a.damaged }
 
 // undamaged returns the archives that aren't known to be damaged.
 func undamaged(kept []keptArchive) []keptArchive {

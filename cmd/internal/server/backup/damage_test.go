@@ -67,6 +67,26 @@ func TestDamage_IsRememberedUntilRepair(t *testing.T) {
 	})
 }
 
+func TestDamage_IsForgottenAfterDeletion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, _ := newTestSchedule(t.TempDir(), 0, 3)
+		writeHourly(t, s, 2)
+		for _, want := range []string{time.Now().Add(-time.Hour).UTC().Format(time.RFC3339), ""} {
+			name := writeHourly(t, s, 0)
+			damage(t, s, name)
+			scheduleFor(t, s, time.Minute)
+			if !s.Status().Damaged {
+				t.Error("the damage is forgotten, although the file is still there")
+			}
+			must.Do(t, os.Remove(filepath.Join(s.folder.path, name)))
+			scheduleFor(t, s, time.Minute)
+			if got := s.Status(); got.Damaged || got.At != want {
+				t.Errorf("after the deletion: %+v, want a good backup from %q", got, want)
+			}
+		}
+	})
+}
+
 func TestDamage_DisplacesNoGoodArchive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()

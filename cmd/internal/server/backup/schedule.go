@@ -26,6 +26,8 @@ const (
 	scheduleRetry = time.Minute
 	// restorePoll is how often the schedule checks whether a restore has ended.
 	restorePoll = time.Second
+	// damagePoll is how often the schedule checks whether a damaged newest archive was deleted.
+	damagePoll = 2 * time.Second
 	// beginTimeout is how long an operator's request for an archive waits until the archive begins.
 	beginTimeout = 2 * time.Second
 	// maxArchiveReads limits how many archives are read at the same time to say what they contain.
@@ -88,7 +90,7 @@ type Figures struct {
 func (s *Schedule) Figures() Figures {
 	f := Figures{Written: s.made.Load(), Failures: s.fails.Load()}
 	last := s.newest()
-	if last != nil && last.damaged {
+	if last.isDamaged() {
 		last = last.fallback
 	}
 	if last != nil {
@@ -183,10 +185,15 @@ func (s *Schedule) await(ctx context.Context, wait time.Duration) bool {
 	if s.cfg.Every > 0 {
 		due, poll = time.After(wait), time.Tick(restorePoll)
 	}
+	recheck := time.Tick(damagePoll)
 	for {
 		select {
 		case <-ctx.Done():
 			return false
+		case <-recheck:
+			if s.newest().isDamaged() { // otherwise, the folder's disks may sleep
+				s.reloadNewest(ctx)
+			}
 		case <-poll:
 			if s.newest() == nil && s.failing.Load() == nil {
 				due, poll = time.After(restorePoll), nil // a restore still revokes keys after it has changed the cluster's ID
