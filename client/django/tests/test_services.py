@@ -13,7 +13,7 @@ from django.contrib.sessions.backends.base import UpdateError
 from django.core.cache import cache
 from django.core.management import call_command
 from django.db import OperationalError, connection, transaction
-from django.http import HttpRequest, HttpResponse
+from django.http import HttpRequest, HttpResponse, QueryDict
 from django.test import RequestFactory, TestCase, TransactionTestCase, modify_settings, override_settings
 from django.utils import timezone
 from django.utils.functional import SimpleLazyObject
@@ -217,6 +217,14 @@ class ServiceTests(TestCase):
         other = SessionService.create_session(self.ada)
         self.assertEqual(SessionService.update_user_data(self.ada, {"plan": "team"}), 2)
         self.assertEqual(SessionService.get_session(other).data, {"plan": "team"})
+
+    def test_a_patch_must_be_a_mapping(self) -> None:
+        for update, whose in (SessionService.update_user_data, self.ada), (SessionService.update_session_data, self.session):
+            update(whose, QueryDict(f"plan={update.__name__}"))
+            self.assertEqual(SessionService.get_session(self.session).data["plan"], update.__name__)
+            for patch in (None, "plan", [1]):
+                with self.subTest(patch), self.assertRaisesRegex(HoldfastError, "invalid_request: .* JSON object"):
+                    update(whose, patch)
 
     def test_what_has_happened_is_known(self):
         SessionService.invalidate_session(self.session)

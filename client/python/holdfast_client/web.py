@@ -290,7 +290,7 @@ class Session:
         A cookie for a new session would overwrite the login's.
         """
         if self.current is None:
-            if not from_browser:
+            if not from_browser and isinstance(patch, Mapping):
                 return self.log_in(None, without_none(patch))
             self.log_in(None)  # only a patch can be limited to the rights of a session
             if_version = None

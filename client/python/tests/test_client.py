@@ -105,9 +105,28 @@ class SessionsTests(unittest.IsolatedAsyncioTestCase):
         self.assertEqual(sessions.end_all("ada", keep=""), 1)
 
     def test_a_device_keeps_the_letters_of_its_user_agent(self) -> None:
-        request = WebRequest("GET", "/", "", "192.0.2.1", {"user-agent": " Bücher/1\r\n\ud800 "})
-        device = Session(Site(connect()), request).log_in("reader").device
-        self.assertEqual((device["ip"], device["user_agent"]), ("192.0.2.1", "Bücher/1???"))
+        for given, stored in (
+            ("Bücher/1 à 微信".encode().decode("latin-1"), "Bücher/1 à 微信"),  # as WSGI and ASGI present UTF-8
+            ("Bücher/1 à".encode().decode("latin-1").strip(), "Bücher/1"),  # a server has stripped half of a letter
+            ("Bücher/1", "Bücher/1"),  # a client has sent Latin-1
+            (" Bücher/1\r\n\ud800 ", "Bücher/1???"),
+        ):
+            with self.subTest(stored):
+                request = WebRequest("GET", "/", "", "192.0.2.1", {"user-agent": given})
+                device = Session(Site(connect()), request).log_in("reader").device
+                self.assertEqual((device["ip"], device["user_agent"]), ("192.0.2.1", stored))
+
+    def test_a_patch_that_is_no_mapping_is_rejected(self) -> None:
+        sessions, request = connect().sessions, WebRequest("GET", "/", "", "192.0.2.1", {})
+        calls: List[Callable[[Any], Any]] = [
+            lambda patch: sessions.update(sessions.create("patcher").token, patch),
+            lambda patch: sessions.update_all("patcher", patch),
+            lambda patch: Session(Site(connect()), request).update(patch),
+        ]
+        for call in calls:
+            for patch in (None, "plan", [1]):
+                with self.subTest(patch), self.assertRaisesRegex(HoldfastError, "invalid_request: .* JSON object"):
+                    call(patch)
 
     def test_unconfirmed_nodes_cause_a_warning(self) -> None:
         answer = Answer(200, {}, b'{"revoked": 2, "missing": ["n3"]}')

@@ -137,7 +137,8 @@ class Sessions(Generic[UserSession]):
             more["Holdfast-Touch"] = "no"
         if from_browser:
             more["Holdfast-Authority"] = "session"
-        return self._found(self._client.write("PATCH", CURRENT, dict(patch), {**of(token, headers), **more}), token)
+        answer = self._client.write("PATCH", CURRENT, merge_patch(patch), {**of(token, headers), **more})
+        return self._found(answer, token)
 
     def refresh(self, token: str, *, rotate: bool = False, headers: Optional[Mapping[str, str]] = None) -> UserSession:
         """Resets the idle timeout. With ``rotate``, the session gets a new ``token``, unless the current one is less
@@ -193,7 +194,7 @@ class Sessions(Generic[UserSession]):
         """Changes the data of all sessions of a user atomically, and returns their number. It is for webhooks, which
         have no session.
         """
-        answer = self._client.write("PATCH", SESSIONS, dict(patch), query={"user_id": user_id})
+        answer = self._client.write("PATCH", SESSIONS, merge_patch(patch), query={"user_id": user_id})
         return int(json.loads(answer.body)["updated"])
 
     def list(
@@ -223,6 +224,11 @@ def _acting(token: Optional[str], headers: Optional[Mapping[str, str]] = None) -
     if not token and token is not OMITTED:  # from a browser without a cookie
         raise SessionInvalidError("session_invalid", "the token is None or empty: log in first", 401)
     return of(token, headers) if token else headers
+
+
+def merge_patch(patch: Any) -> Optional[Dict[str, Any]]:
+    """Returns the body for a patch. If it isn't a mapping, there is no body, and the node's error says what it needs."""
+    return dict(patch.items()) if isinstance(patch, Mapping) else None  # without items(), a QueryDict yields lists
 
 
 def with_time(auth: Optional[Mapping[str, Any]]) -> Dict[str, Any]:
