@@ -27,11 +27,11 @@ class PackagingTests(unittest.TestCase):
         return next(Path(out).iterdir())
 
     def check_wheel(self, source: Path, package: str) -> None:
-        """Checks that the wheel has exactly the checkout's modules, including the shared ones."""
+        """Checks that the wheel has exactly the checkout's modules and templates, including the shared ones."""
         (root,) = ROOT.glob(f"client/*/{package}")
-        paths = {*root.rglob("*.py"), *(root / "client").rglob("*.py")}  # rglob follows no links
+        paths = {*root.rglob("*.py"), *root.rglob("*.html"), *(root / "client").rglob("*.py")}  # rglob follows no links
         with ZipFile(self.build("wheel", source)) as wheel:
-            modules = {name for name in wheel.namelist() if name.endswith(".py")}
+            modules = {name for name in wheel.namelist() if name.endswith((".py", ".html"))}
         self.assertEqual(modules, {str(path.relative_to(root.parent)) for path in paths})
 
     def test_a_wheel_ignores_earlier_builds(self) -> None:
