@@ -219,7 +219,8 @@ class ServiceTests(TestCase):
         self.assertEqual(SessionService.get_session(other).data, {"plan": "team"})
 
     def test_a_patch_must_be_a_mapping(self) -> None:
-        for update, whose in (SessionService.update_user_data, self.ada), (SessionService.update_session_data, self.session):
+        updates = {SessionService.update_user_data: self.ada, SessionService.update_session_data: self.session}
+        for update, whose in updates.items():
             update(whose, QueryDict(f"plan={update.__name__}"))
             self.assertEqual(SessionService.get_session(self.session).data["plan"], update.__name__)
             for patch in (None, "plan", [1]):

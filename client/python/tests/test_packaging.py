@@ -22,7 +22,7 @@ class PackagingTests(unittest.TestCase):
     def build(self, kind: str, source: Path) -> Path:
         out = tempfile.mkdtemp(dir=self.root)
         code = f"from setuptools import build_meta; build_meta.build_{kind}({out!r})"
-        done = subprocess.run([sys.executable, "-c", code], cwd=source, capture_output=True, text=True)
+        done = subprocess.run([sys.executable, "-c", code], cwd=source, capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, 0, done.stderr)
         return next(Path(out).iterdir())
 
