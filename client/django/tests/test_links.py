@@ -73,8 +73,8 @@ class LinkTests(TestCase):
         changed.enable()
         self.addCleanup(changed.disable)
 
-    def log_in(self, agent: str = "phone"):
-        browser = Client(HTTP_USER_AGENT=agent.encode().decode("latin-1"))  # as WSGI and ASGI present it
+    def log_in(self):
+        browser = Client(HTTP_USER_AGENT="phone")
         browser.post("/login/", {"username": self.user.username, "password": "secret"})
         return browser
 
@@ -302,12 +302,6 @@ class LinkTests(TestCase):
             with self.subTest(name), linking(**more):
                 self.visit(browser, change, agent=name)
                 self.assertEqual(self.devices(), [("192.0.2.7", name)])
-
-    def test_a_device_keeps_the_letters_of_its_user_agent(self) -> None:
-        self.log_in("Bücher/1 微信")
-        with linking(False):
-            self.log_in("Bücher/1 微信")
-        self.assertEqual(self.devices(), [("127.0.0.1", "Bücher/1 微信")] * 2)
 
     def test_a_save_by_somebody_else_keeps_the_device(self) -> None:
         browser, staff, copies = self.log_in(), Client(), []

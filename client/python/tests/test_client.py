@@ -104,12 +104,10 @@ class SessionsTests(unittest.IsolatedAsyncioTestCase):
         sessions.create("ada")
         self.assertEqual(sessions.end_all("ada", keep=""), 1)
 
-    def test_a_device_keeps_the_letters_of_its_user_agent(self) -> None:
+    def test_a_user_agent_is_printable_ascii_as_in_javascript(self) -> None:
         for given, stored in (
-            ("Bücher/1 à 微信".encode().decode("latin-1"), "Bücher/1 à 微信"),  # as WSGI and ASGI present UTF-8
-            ("Bücher/1 à".encode().decode("latin-1").strip(), "Bücher/1"),  # a server has stripped half of a letter
-            ("Bücher/1", "Bücher/1"),  # a client has sent Latin-1
-            (" Bücher/1\r\n\ud800 ", "Bücher/1???"),
+            ("Bücher/1 (X11; ~)".encode().decode("latin-1"), "B??cher/1 (X11; ~)"),  # as WSGI and ASGI present UTF-8
+            (" Reader/1\r\n\ud800 ", "Reader/1???"),
         ):
             with self.subTest(stored):
                 request = WebRequest("GET", "/", "", "192.0.2.1", {"user-agent": given})

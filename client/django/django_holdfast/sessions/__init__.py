@@ -45,7 +45,7 @@ from .._site import users
 from .._site.addresses import address_of, described
 from .._site.conf import get_holdfast, setting
 from ..client import HoldfastError, Item, NotFoundError, UnavailableError, VersionConflictError
-from ..client.browser.addresses import agent_text, device_headers
+from ..client.browser.addresses import device_headers
 from ..client.browser.repeated import LATE
 from ..client.bulk import Bulk
 from ..client.errors import is_outage
@@ -131,7 +131,7 @@ def note_login(request: Optional[HttpRequest], **_: Any) -> None:
     session = getattr(request, "session", None)
     # create_session sends the signal too, but only Django's login() has modified the session.
     if isinstance(session, SessionStore) and session._modified and USER_ID in session:
-        agent = agent_text(request.META.get("HTTP_USER_AGENT"))
+        agent = request.META.get("HTTP_USER_AGENT", "")[:512]
         device = {"name": None, "ip": address_of(request) or None, "user_agent": agent or None}
         session[LOGIN] = {"time": timezone.now().isoformat(), "device": device}
         session._request = request

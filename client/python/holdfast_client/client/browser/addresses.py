@@ -1,8 +1,6 @@
 """Determines the IP address of a client behind proxies, and describes its device."""
 
-import codecs
 import re
-from contextlib import suppress
 from functools import lru_cache
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network, ip_address, ip_network
 from typing import Dict, Optional, Tuple, Union
@@ -60,16 +58,9 @@ def parse_networks(texts: Tuple[str, ...]) -> Tuple[Network, ...]:
     return tuple(ip_network(parse(text) or text, strict=False) for text in texts)
 
 
-def agent_text(header: Optional[str]) -> str:
-    """Returns a user agent as printable text. WSGI and ASGI decode headers as Latin-1, even if they are UTF-8."""
-    text = header or ""
-    with suppress(UnicodeError):  # it really is Latin-1, or was decoded before
-        text = codecs.getincrementaldecoder("utf-8")().decode(text.encode("latin-1"))  # drops half a letter at the end
-    return "".join(c if c.isprintable() else "?" for c in text[:512]).strip()
-
-
 def device_headers(address: Optional[str], user_agent: Optional[str]) -> Dict[str, str]:
     """Returns the headers that describe a user's device to a node."""
-    agent = agent_text(user_agent).encode().decode("latin-1")  # http.client sends Latin-1, and nodes read UTF-8
+    # The JavaScript client sends the same text. With any other, a node would take one browser for two.
+    agent = re.sub(r"[^ -~]", "?", (user_agent or "")[:512]).strip()
     headers = {"Holdfast-Client-IP": address, "Holdfast-Client-User-Agent": agent}
     return {name: value for name, value in headers.items() if value}
