@@ -182,9 +182,6 @@ func (s *Server) deleteCurrent(c *request.Call) (err error) {
 	if _, err := c.Caller.NeedSession(); err != nil && !c.Caller.HasToken {
 		return err
 	}
-	if err := c.NoIgnoredTenant("leave it out, because the token selects the session"); err != nil {
-		return err
-	}
 	var idem *session.Idempotency
 	if c.Caller.ValidToken {
 		if idem, err = c.Idempotency(nil); err != nil {

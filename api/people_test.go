@@ -124,12 +124,9 @@ func TestLogout_IgnoresNoTenant(t *testing.T) {
 		n.Do("POST", logOutEverywhere+"?"+query, `{"user_id":"u1"}`, Bearer(n.Service)).Want(400).Has("JSON body")
 		n.Do("PATCH", "/api/sessions/?user_id=u1&"+query, `{"a":1}`, Bearer(n.Service)).Want(400)
 	}
-	for path, caller := range map[string]string{
-		"/api/sessions/by-id/" + n.foreign.id + "/?": Bearer(n.Service), "/api/sessions/current/?": Token(n.foreign.token),
-		"/api/items/carts/?owner=u1&": Bearer(n.Service), "/api/items/carts/a/?": Bearer(n.Service),
-	} {
-		n.Do("DELETE", path+"tenantId=acme", "", caller).Want(400).Has("takes no tenant")
-		n.Do("DELETE", path, `{"tenant_id":"acme"}`, caller).Want(400).Has("takes no tenant")
+	for _, path := range []string{"/api/sessions/by-id/" + n.foreign.id + "/?", "/api/items/carts/?owner=u1&", "/api/items/carts/a/?"} {
+		n.Do("DELETE", path+"tenantId=acme", "", Bearer(n.Service)).Want(400).Has("takes no tenant")
+		n.Do("DELETE", path, `{"tenant_id":"acme"}`, Bearer(n.Service)).Want(400).Has("takes no tenant")
 	}
 	n.Do("POST", logOutEverywhere, `{"tenant_id":"acme"}`, Token(n.foreign.token)).Want(403)
 	n.Do("POST", logOutEverywhere, `{"user_id":"u1","tenant_id":"globex"}`, Bearer(n.key)).Want(403)
@@ -137,5 +134,7 @@ func TestLogout_IgnoresNoTenant(t *testing.T) {
 		t.Errorf("%d sessions are left, want 3", left)
 	}
 	n.Do("POST", logOutEverywhere+"?cache=1", `{"user_id":"u1","tenant_id":"acme"}`, Bearer(n.key)).Want(200).Has(`"revoked":1,`)
-	n.Do("DELETE", "/api/sessions/current/?cache=1", `{}`, Token(n.foreign.token)).Want(204)
+	n.Do("DELETE", "/api/items/carts/a/?cache=1", `{}`, Bearer(n.Service)).Want(204)
+	// A token's own logout can't hit anybody else, and a rejection would leave its user logged in.
+	n.Do("DELETE", "/api/sessions/current/?tenant=acme", "", Token(n.foreign.token)).Want(204)
 }
