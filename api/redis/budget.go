@@ -60,11 +60,27 @@ func (c *conn) release() {
 	}
 }
 
+// receivesLarge reports whether the incomplete command is large. A short argument takes far more memory than its bytes.
+func (c *conn) receivesLarge() bool {
+	_, args := c.parser.Incomplete(c.in.bytes())
+	return len(c.in.bytes()) >= smallInputBytes || args > maxArguments
+}
+
+// receivesOversized reports whether the incomplete command is large, although only those that work in parts may be.
+func (c *conn) receivesOversized() bool {
+	if !c.receivesLarge() {
+		return false
+	}
+	name, _ := c.parser.Incomplete(c.in.bytes())
+	cmd := c.srv.find(name)
+	return cmd == nil || cmd.flags&inParts == 0
+}
+
 // reserveForInput takes a share before the rest of a large command is received, and returns it afterward. It's the largest
 // share, so no command in that input has to wait for another one.
 func (c *conn) reserveForInput() {
 	switch {
-	case len(c.in.bytes()) >= smallInputBytes && !c.closing:
+	case !c.closing && c.receivesLarge():
 		c.share.forInput = c.reserve(session.MaxValueReadBytes)
 	case c.share.forInput:
 		c.in.shrink()

@@ -141,15 +141,6 @@ func (c *conn) executeInput() {
 	}
 }
 
-// receivesOversized reports whether the incomplete command is large, although only those that work in parts may be.
-func (c *conn) receivesOversized() bool {
-	if len(c.in.bytes()) < smallInputBytes {
-		return false
-	}
-	cmd := c.srv.find(c.parser.Name(c.in.bytes()))
-	return cmd == nil || cmd.flags&inParts == 0
-}
-
 // send sends the replies that were written.
 func (c *conn) send() {
 	if len(c.out.Bytes) == 0 || c.out.Muted {

@@ -3,6 +3,8 @@ package redis
 import (
 	"slices"
 	"strings"
+
+	"github.com/holdfastdb/holdfast/session"
 )
 
 // maxCommandNameBytes is the length of the longest name of a command, or more.
@@ -67,7 +69,7 @@ func (c *conn) execute(args [][]byte) {
 		c.busy.Store(0)
 		c.release()
 		cmd.counts.add(c.out.Errors != failed)
-	case cmd.flags&inParts != 0 && isLong(args):
+	case cmd.flags&inParts != 0 && (isLong(args) || cmd.change != nil && len(args[1:]) > session.MaxValueOps):
 		c.flush()
 		c.executeInParts(cmd, args)
 	default:

@@ -204,6 +204,28 @@ func TestParts_HandleManyKeys(t *testing.T) {
 	})
 }
 
+func TestParts_DeletePreparesOnePartAtATime(t *testing.T) {
+	inFakeTime(t, nil, func(t *testing.T, s *served, p *pipes) {
+		heap := func() int64 {
+			var stats runtime.MemStats
+			runtime.GC()
+			runtime.ReadMemStats(&stats)
+			return int64(stats.HeapAlloc)
+		}
+		c, command := p.dial(t), with("DEL", slices.Repeat([]string{"k"}, 60_000))
+		before, during := heap(), int64(0)
+		s.store.Fail = func(string) error {
+			if during == 0 {
+				during = heap()
+			}
+			return nil
+		}
+		if c.want("(integer) 0", command...); during-before > 5<<20 {
+			t.Errorf("the delete holds %d bytes", during-before)
+		}
+	})
+}
+
 func TestBudget_LargeDeletesTakeTurns(t *testing.T) {
 	inFakeTime(t, func(cfg *redis.Config) { cfg.Store = fewChanges{cfg.Store} }, func(t *testing.T, s *served, p *pipes) {
 		keys, resume := s.fill(t, 1000, 1), make(chan struct{})
@@ -238,6 +260,7 @@ func TestBudget_SlowClientsLoseItOnlyToOthers(t *testing.T) {
 		"doesn't send": func(c *connection, _ []string) {
 			_, _ = c.Write([]byte("*2\r\n$3\r\nDEL\r\n$4000000\r\n" + strings.Repeat("k", 3<<20)))
 		},
+		"doesn't send its many keys": func(c *connection, _ []string) { _, _ = c.Write([]byte("*70000\r\n$3\r\nDEL\r\n")) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			inFakeTime(t, nil, func(t *testing.T, s *served, p *pipes) {

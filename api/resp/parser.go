@@ -100,12 +100,13 @@ func (p *Parser) Next(b []byte, args [][]byte) (_ [][]byte, used int, err error)
 	return args, used, nil
 }
 
-// Name returns the first argument of the incomplete command in b, or nil if that argument is incomplete too.
-func (p *Parser) Name(b []byte) []byte {
+// Incomplete returns the first argument of the incomplete command in b, and how many arguments it will have. Both are zero
+// until the first argument has arrived, and while the command is skipped.
+func (p *Parser) Incomplete(b []byte) (name []byte, args int) {
 	if p.left == 0 || p.tooLarge || len(p.bounds) == 0 {
-		return nil
+		return nil, 0
 	}
-	return b[p.bounds[0]:p.bounds[1]]
+	return b[p.bounds[0]:p.bounds[1]], len(p.bounds)/2 + p.left
 }
 
 // Skip treats the incomplete command as one that has exceeded the limits.
