@@ -114,7 +114,11 @@ class SessionsTests(unittest.IsolatedAsyncioTestCase):
                 device = Session(Site(connect()), request).log_in("reader").device
                 self.assertEqual((device["ip"], device["user_agent"]), ("192.0.2.1", stored))
 
-    def test_a_patch_that_is_no_mapping_is_rejected(self) -> None:
+    def test_a_patch_must_be_an_object(self) -> None:
+        class Model:  # like Pydantic's: dict() accepts it, but it is no mapping
+            def __iter__(self) -> Any:
+                yield "plan", "pro"
+
         sessions, request = connect().sessions, WebRequest("GET", "/", "", "192.0.2.1", {})
         calls: List[Callable[[Any], Any]] = [
             lambda patch: sessions.update(sessions.create("patcher").token, patch),
@@ -122,9 +126,10 @@ class SessionsTests(unittest.IsolatedAsyncioTestCase):
             lambda patch: Session(Site(connect()), request).update(patch),
         ]
         for call in calls:
-            for patch in (None, "plan", [1]):
+            for patch in (None, "", "plan", 1, [], ["ab"], object()):
                 with self.subTest(patch), self.assertRaisesRegex(HoldfastError, "invalid_request: .* JSON object"):
                     call(patch)
+        self.assertEqual(calls[0](Model()).data, {"plan": "pro"})
 
     def test_unconfirmed_nodes_cause_a_warning(self) -> None:
         answer = Answer(200, {}, b'{"revoked": 2, "missing": ["n3"]}')

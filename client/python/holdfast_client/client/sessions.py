@@ -227,8 +227,13 @@ def _acting(token: Optional[str], headers: Optional[Mapping[str, str]] = None) -
 
 
 def merge_patch(patch: Any) -> Optional[Dict[str, Any]]:
-    """Returns the body for a patch. If it isn't a mapping, there is no body, and the node's error says what it needs."""
-    return dict(patch.items()) if isinstance(patch, Mapping) else None  # without items(), a QueryDict yields lists
+    """Returns the body for a patch. If it is no object, there is no body, and the node's error says what it needs."""
+    if isinstance(patch, Mapping):
+        return dict(patch.items())  # without items(), a QueryDict yields lists
+    try:
+        return None if isinstance(patch, (str, list)) else dict(patch)  # such as a Pydantic model or a database row
+    except TypeError:
+        return None
 
 
 def with_time(auth: Optional[Mapping[str, Any]]) -> Dict[str, Any]:
