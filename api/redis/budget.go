@@ -79,13 +79,16 @@ func (c *conn) receivesOversized() bool {
 // reserveForInput takes a share before the rest of a large command is received, and returns it afterward. It's the largest
 // share, so no command in that input has to wait for another one.
 func (c *conn) reserveForInput() {
-	switch {
-	case !c.closing && c.receivesLarge():
-		c.share.forInput = c.reserve(session.MaxValueReadBytes)
-	case c.share.forInput:
+	large := !c.closing && c.receivesLarge()
+	// The next command of a pipeline waits for its own turn, unless the node already holds too many of its bytes.
+	next := c.in.from > 0 && len(c.in.bytes()) < smallInputBytes
+	if c.share.forInput && (!large || next) {
 		c.in.shrink()
 		c.share.forInput = false
 		c.release()
+	}
+	if large {
+		c.share.forInput = c.reserve(session.MaxValueReadBytes)
 	}
 }
 

@@ -295,6 +295,32 @@ func TestBudget_SlowClientsLoseItOnlyToOthers(t *testing.T) {
 	}
 }
 
+func TestBudget_PipelinedCommandsTakeTurns(t *testing.T) {
+	inFakeTime(t, nil, func(t *testing.T, s *served, p *pipes) {
+		const head, key = "*70000\r\n$6\r\nEXISTS\r\n", "$1\r\nk\r\n"
+		keys, first, second, third := s.fill(t, 10, session.MaxValueBytes), p.dial(t), p.dial(t), p.dial(t)
+		for _, c := range []*connection{first, second} {
+			must.Get(c.Write([]byte(head + strings.Repeat(key, 69_998))))(t)
+		}
+		synctest.Wait()
+		third.Send(with("MGET", keys)...)
+		must.Do(t, third.Flush())
+		synctest.Wait()
+		began := time.Now()
+		must.Get(first.Write([]byte(key + head)))(t)
+		if got := first.next(); got != "(integer) 0" {
+			t.Errorf("got %s", got)
+		}
+		if must.Get(third.Receive())(t); time.Since(began) > 0 {
+			t.Errorf("a large read waited %v for a command that arrived after it", time.Since(began))
+		}
+		must.Get(first.Write([]byte(strings.Repeat(key, 69_999))))(t)
+		if got := first.next(); got != "(integer) 0" {
+			t.Errorf("the second command got %s", got)
+		}
+	})
+}
+
 func TestPattern_WorkIsLimited(t *testing.T) {
 	const rejected = "the pattern takes too long"
 	inFakeTime(t, nil, func(t *testing.T, _ *served, p *pipes) { // so that a busy machine causes no timeout
