@@ -85,7 +85,7 @@ func sendArchive(c *request.Call, open func(context.Context) (Archive, error)) e
 	c.SetHeader(request.HeaderContentLen, strconv.Itoa(int(archive.Size)))
 	c.WriteHeader(http.StatusOK)
 	piece := make([]byte, transferChunk)
-	for ctx.Err() == nil {
+	for left := archive.Size; ctx.Err() == nil; {
 		n, err := archive.Read(piece)
 		if n > 0 {
 			if control.SetWriteDeadline(time.Now().Add(transferIdle)) != nil {
@@ -95,7 +95,8 @@ func sendArchive(c *request.Call, open func(context.Context) (Archive, error)) e
 				break
 			}
 		}
-		if errors.Is(err, io.EOF) {
+		// The client may hang up after the last byte, before another read could report the end.
+		if left -= int64(n); errors.Is(err, io.EOF) || left == 0 && err == nil {
 			return nil
 		}
 		if err != nil {

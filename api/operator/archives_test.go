@@ -26,6 +26,7 @@ type memoryArchives struct {
 	archive []byte
 	fail    error
 	broken  error         // if set, reading the saved archive ends with this error
+	atEnd   func()        // if set, it's called after the last byte of the saved archive, and reading fails once ctx ends
 	begun   chan struct{} // if set, each save or restore sends a value to it and waits until ctx ends
 
 	mu       sync.Mutex
@@ -61,7 +62,10 @@ func (s *memoryArchives) Save(ctx context.Context) (operator.Archive, error) {
 	}
 	var r io.Reader = bytes.NewReader(s.archive)
 	if s.broken != nil {
-		r = io.MultiReader(r, errReader{s.broken})
+		r = io.MultiReader(r, errReader(func() error { return s.broken }))
+	}
+	if s.atEnd != nil {
+		r = io.MultiReader(r, errReader(func() error { s.atEnd(); <-ctx.Done(); return ctx.Err() }))
 	}
 	size := int64(len(s.archive))
 	if s.broken != nil {
@@ -73,9 +77,9 @@ func (s *memoryArchives) Save(ctx context.Context) (operator.Archive, error) {
 	}, nil
 }
 
-type errReader struct{ error }
+type errReader func() error
 
-func (r errReader) Read([]byte) (int, error) { return 0, r.error }
+func (r errReader) Read([]byte) (int, error) { return 0, r() }
 
 type shelved struct {
 	io.Reader
@@ -151,6 +155,17 @@ func TestSnapshot_BrokenDownloadFails(t *testing.T) {
 	}
 	if got := n.Entries(); len(got) != 2 || !strings.HasSuffix(got[1], "outcome_unknown") {
 		t.Errorf("the audit trail, from which doctor learns of backups: %q", got)
+	}
+}
+
+// A client hangs up as soon as it has the last byte, which may be before the node has seen the end of the archive.
+func TestSnapshot_CompleteDownloadIsNoFailure(t *testing.T) {
+	s := &memoryArchives{archive: []byte("archive")}
+	n := NewNode(t, func(c *api.Config) { c.Archives = s })
+	s.atEnd = n.Server.Drain // it ends the same context
+	n.Do("GET", "/cluster/snapshot/", "", Bearer(n.Operator)).Want(200)
+	if got := n.Entries(); len(got) != 1 {
+		t.Errorf("the audit trail: %q", got)
 	}
 }
 
