@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"regexp"
 	"slices"
 	"strings"
@@ -27,6 +28,7 @@ func TestSessions_TellNamesakesApart(t *testing.T) {
 		"max":  {n.Cluster.Service, `{"user_id":"4","email":"max@example.org"}`},
 		"max2": {n.Cluster.Service, `{"user_id":"4","tenant_id":"club"}`},
 		"Ada":  {shop, `{"user_id":"Ada"}`},
+		"x|8":  {shop, `{"user_id":"x|8"}`},
 		"7":    {lists, `{"user_id":"7","name":"Ada"}`},
 	}
 	tokens := map[string]string{}
@@ -64,6 +66,9 @@ func TestSessions_TellNamesakesApart(t *testing.T) {
 	check(support, "revoke-user ada --tenant-id shop", exitFailed, `did you mean Ada\?`, "")
 	check(support, "revoke-user ada --tenant-id club", exitDone, "found no sessions", "")
 	check(support, "revoke-user Ada --tenant-id lists", exitFailed, `did you mean 7\?`, "")
+	dying := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
+	defer dying.Close()
+	check(support, "revoke-user 8 --tenant-id shop --addr "+dying.URL+","+n.URL, exitFailed, `(?s)too low.*did you mean 'x\|8'`, "")
 	check(shop, "revoke-user 4 --tenant-id shop", exitDone, "revoked 1 ", "zoe")
 	check(shop, "revoke-user 9 --tenant-id shop", exitDone, "found no sessions", "")
 	check(shop, "revoke-user 4 --tenant-id lists", exitFailed, "limited to another tenant", "")

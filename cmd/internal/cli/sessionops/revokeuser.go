@@ -41,6 +41,11 @@ func RevokeUsers(ctx context.Context, r *remote.Remote, c output.Console, users 
 		fmt.Fprintln(c.Err, "holdfast: USER is a user ID; to log someone out by email address or login name, use --email or --name")
 	}
 	err = errors.Join(err, doubts, checkNearby(ctx, r, c, unmatched, userSet{tenant: o.Tenant}))
+	for i, result := range results {
+		if result.uncounted { // the user may have had sessions
+			unmatched = slices.DeleteFunc(unmatched, func(user string) bool { return user == users[i] })
+		}
+	}
 	sayUnmatched(c, "sessions", o.Tenant, unmatched, users)
 	return err
 }
@@ -119,7 +124,7 @@ func checkEmpty(ctx context.Context, r *remote.Remote, c output.Console, users [
 		return nil, errors.Join(append(doubts, stopped)...)
 	}
 	for i, at := range empty {
-		if doubts[i] == nil && results[at].err == nil && !results[at].owns && !results[at].uncounted {
+		if doubts[i] == nil && results[at].err == nil && !results[at].owns {
 			unmatched = append(unmatched, users[at].User)
 		}
 	}
