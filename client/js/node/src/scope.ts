@@ -14,6 +14,8 @@ import { subjectOf } from "./transport/written.js";
  */
 export type Credential = { token: string } | { jwt: string } | undefined;
 
+export const current = "/api/sessions/current/";
+
 type Headers = Record<string, string | undefined>;
 
 /**
@@ -70,7 +72,8 @@ export class Scope {
     content?: object | string,
     more: Headers = {},
   ): Promise<Answer> {
-    if (method === "DELETE") {
+    // A token's own logout can't hit anybody else, and a rejection would leave its user logged in.
+    if (method === "DELETE" && path !== current) {
       this.rejectTenant(options);
     }
     const headers = { ...(content ? json : {}), "Idempotency-Key": idempotencyKey, ...more };

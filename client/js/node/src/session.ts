@@ -3,13 +3,11 @@ import { withDurations } from "./duration.js";
 import { follow } from "./follow.js";
 import type { Context, PageOptions, RevokeAllOptions, WriteOptions } from "./options.js";
 import { pastedId } from "./pasted.js";
-import { orNull, Scope, withQuery } from "./scope.js";
+import { current, orNull, Scope, withQuery } from "./scope.js";
 import type { Created, Device, SessionById, SessionPage, UserSession } from "./surface.js";
 import type { Transport } from "./transport/transport.js";
 import type { AnyData, CreateSession, Impersonate, LoginDetails, OwnEvent, Revoked, Session } from "./types.js";
 import { sessionId } from "./transport/written.js";
-
-const current = "/api/sessions/current/";
 
 /** Returns the session of one token. */
 export function tokenSession<Data extends object = AnyData>(

@@ -327,7 +327,7 @@ export function contract(open: () => Promise<Subject>): void {
 
     test("a logout rejects a tenant instead of ignoring it", async () => {
       const options: object = { tenantId: "acme" };
-      const { id } = await logIn();
+      const { id, revoke, get } = await logIn();
       for (const logOut of [
         () => holdfast.user("ada").revokeAll(options),
         () => holdfast.user("ada", options).revokeAll(),
@@ -336,6 +336,8 @@ export function contract(open: () => Promise<Subject>): void {
       ]) {
         await expect(logOut()).rejects.toMatchObject({ code: "invalid_request" });
       }
+      await revoke(options); // a token's own logout can't hit anybody else
+      expect(await get()).toBeNull();
     });
 
     test.for([undefined, null, ""])("reaches nothing with %j in place of a user, an owner, or a token", async (missing) => {
