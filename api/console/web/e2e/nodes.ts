@@ -57,13 +57,14 @@ export async function ask<Answer>(node: Node, path: string, { key = cluster.oper
   return answer.json() as Promise<Answer>
 }
 
-/** Starts the nodes that a failed test has left dead, and waits until all three serve and vote. */
+/** Starts the nodes that a failed test has left dead, and waits until all three serve and vote, with every feature. */
 export async function allVote() {
   cluster.nodes.filter((node) => !node.running).forEach((node) => node.start())
   await Promise.all(cluster.nodes.map((node) => node.ready()))
   await expect.poll(async () => {
-    const { members } = await ask<{ members: { voter: boolean; state: string }[] }>(first, '/cluster/status/')
-    return members.filter(({ voter, state }) => voter && state !== 'down').length
+    type Status = { feature_level: number; members: { voter: boolean; state: string; feature_level: number }[] }
+    const { members, feature_level: level } = await ask<Status>(first, '/cluster/status/')
+    return members.filter(({ voter, state, feature_level: known }) => voter && state !== 'down' && known === level).length
   }).toBe(3)
 }
 
