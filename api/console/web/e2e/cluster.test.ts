@@ -47,7 +47,8 @@ inChromium('on three real nodes', () => {
     for (const title of ['Timeline', 'Audit trail']) {
       await page.getByRole('navigation').getByRole('link', { name: title }).click()
       await staff.sees(title)
-      expect(await page.evaluate(() => [document.activeElement?.textContent, 'same' in window, document.title])).toEqual([title, true, `${title} · Holdfast`])
+      const state = () => page.evaluate(() => [document.activeElement?.textContent, 'same' in window, document.title])
+      await expect.poll(state).toEqual([title, true, `${title} · Holdfast`])
     }
     await page.getByRole('row', { name: /ada@example.com|operator/ }).first().waitFor()
     await staff.inspect()

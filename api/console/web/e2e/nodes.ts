@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import type { Browser } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect } from 'vitest'
 import { startCluster, type Cluster, type Node } from '../../../../client/js/testing/cluster'
-import { findChromium, launch } from '../dev/browser.mjs'
+import { findChromium, launch, settled } from '../dev/browser.mjs'
 import { Provider } from './provider'
 import { Staff } from './staff'
 
@@ -68,12 +68,13 @@ export async function allVote() {
   }).toBe(3)
 }
 
-/** Opens a page as somebody who has logged in with a key. */
+/** Opens a page as somebody who has logged in with a key, and waits until it has its data. */
 export async function arrive(path: string, { at = first, key = cluster.operator } = {}): Promise<Staff> {
   const staff = await Staff.arrive(browser, at.console)
   await staff.page.goto(`${at.console}/login?next=${encodeURIComponent(path)}`)
   await staff.loginWith(key)
   await staff.page.waitForURL(at.console + path)
+  await settled(staff.page)
   return staff
 }
 
