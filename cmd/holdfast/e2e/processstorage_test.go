@@ -71,6 +71,6 @@ func TestDeletedDataDir_LogsNobodyOut(t *testing.T) {
 // operated waits until the cluster has the feature level that a restore needs. A new cluster reaches it after a moment.
 func (c *processCluster) operated() *processCluster {
 	c.t.Helper()
-	testkit.Eventually(c.t, "the feature level is that of restores", func() bool { return c.nodes[0].status().FeatureLevel >= 2 })
+	c.awaitNewestLevel()
 	return c
 }

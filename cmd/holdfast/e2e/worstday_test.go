@@ -18,6 +18,7 @@ import (
 	"github.com/holdfastdb/holdfast/cluster"
 	"github.com/holdfastdb/holdfast/cluster/pki"
 	"github.com/holdfastdb/holdfast/cmd/internal/server/datadir"
+	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/internal/testing/harness"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/internal/testing/needed"
@@ -51,7 +52,7 @@ func (c *processCluster) accepting(session string) (nodes int) {
 }
 
 func (c *processCluster) awaitNewestLevel() {
-	testkit.Eventually(c.t, "the newest feature level", func() bool { return c.nodes[0].status().FeatureLevel >= 6 })
+	testkit.Eventually(c.t, "the newest feature level", func() bool { return c.nodes[0].status().FeatureLevel == format.KnownLevel })
 }
 
 func TestRevokeAll_RevokesSelectionWithOneAuditEntry(t *testing.T) {
