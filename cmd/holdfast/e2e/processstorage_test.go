@@ -25,7 +25,8 @@ func (n *processNode) loseStorage() {
 
 func TestDeletedDataDir_LogsNobodyOut(t *testing.T) {
 	t.Parallel()
-	c := startProcesses(t, 3).operated()
+	c := startProcesses(t, 3)
+	c.awaitNewestLevel()
 	session := c.nodes[0].create(`{"k":"v"}`)
 
 	one := c.leader()
@@ -60,17 +61,11 @@ func TestDeletedDataDir_LogsNobodyOut(t *testing.T) {
 		n.Kill()
 	}
 	c.startAll()
-	if got := c.operated().nodes[0].ask("PUT", "/cluster/snapshot?sessions=all", "Bearer "+c.Operator, saved.Body); got.Status != http.StatusOK {
+	c.awaitNewestLevel()
+	if got := c.nodes[0].ask("PUT", "/cluster/snapshot?sessions=all", "Bearer "+c.Operator, saved.Body); got.Status != http.StatusOK {
 		t.Fatal(got)
 	}
 	for _, n := range c.nodes {
 		n.reads(session, "v")
 	}
-}
-
-// operated waits until the cluster has the feature level that a restore needs. A new cluster reaches it after a moment.
-func (c *processCluster) operated() *processCluster {
-	c.t.Helper()
-	c.awaitNewestLevel()
-	return c
 }
