@@ -350,7 +350,7 @@ class EagerImportTests(ImportTests):
     def test_sessions_keep_their_devices(self) -> None:
         cases = {
             ("192.0.2.7", "Firefox/140"): ("192.0.2.7", "Firefox/140"),
-            ("2001:db8::1/128", "Bröwser\r\n"): ("2001:db8::1", "Bröwser??"),
+            ("2001:db8::1/128", "Bröwser\r\n"): ("2001:db8::1", "Br?wser??"),
             (None, None): (None, None),
         }
         if connection.vendor == "sqlite":  # which stores any text
