@@ -52,8 +52,8 @@ info:
     `HEAD` works wherever `GET` does.
 
     Parameter names ignore case, `-`, and `_`, so `dry-run` is `dry_run`. If you send several spellings, the documented one counts. Unknown
-    parameters are ignored, but the log names them if the call changes the cluster. A logout that could hit another person, and a deletion
-    of items, reject a parameter that names a tenant. To get a list's next page, pass the response's `next` as `cursor` or `after`.
+    parameters are ignored, but the log names them if the call changes the cluster. If a parameter names a tenant, calls that log out other
+    sessions or delete items respond with 400 instead of ignoring it. To get a list's next page, pass the response's `next` as `cursor` or `after`.
 
     A `+` in a value means a space, so `ada+shop@example.com` finds nothing. Send a plus sign as `%2B`. The `Holdfast-Hint` response header
     names any parameter that has a `+`.

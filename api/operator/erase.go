@@ -154,7 +154,7 @@ func (s *Server) erase(c *request.Call, req eraseRequest, users []string) ([]Era
 	return results, nil
 }
 
-// eraseUnskipped applies a request to the users who aren't in skipped(c). It returns the results by the users' positions.
+// eraseUnskipped sends the erasure for each user who wasn't skipped. The results are keyed by the index in users.
 func (s *Server) eraseUnskipped(c *request.Call, req session.EraseUser, users []string) (map[int]session.Erased, error) {
 	var requests []session.EraseUser
 	var positions []int

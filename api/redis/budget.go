@@ -66,7 +66,8 @@ func (c *conn) receivesLarge() bool {
 	return len(c.in.bytes()) >= smallInputBytes || args > maxArguments
 }
 
-// receivesOversized reports whether the incomplete command is large, although only those that work in parts may be.
+// receivesOversized reports whether the command that is still arriving is too large. Only commands that handle their
+// keys in parts, such as MGET and DEL, may be large.
 func (c *conn) receivesOversized() bool {
 	if !c.receivesLarge() {
 		return false
@@ -80,7 +81,8 @@ func (c *conn) receivesOversized() bool {
 // share, so no command in that input has to wait for another one.
 func (c *conn) reserveForInput() {
 	large := !c.closing && c.receivesLarge()
-	// The next command of a pipeline waits for its own turn, unless the node already holds too many of its bytes.
+	// In a pipeline, give the share back between commands, so that other connections get a turn. Keep it if much of the
+	// next command is already buffered, because those bytes need a share too.
 	next := c.in.from > 0 && len(c.in.bytes()) < smallInputBytes
 	if c.share.forInput && (!large || next) {
 		c.in.shrink()

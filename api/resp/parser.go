@@ -5,7 +5,8 @@ import (
 	"fmt"
 )
 
-// Limits of the protocol, as in Redis 7. A command beyond them ends the connection, so some clients resend it forever.
+// Limits of the protocol, as in Redis 7. Exceeding one closes the connection, and some clients then resend the command
+// forever. So don't lower them: a command that is merely too large must get ErrTooLarge.
 const (
 	maxArguments     = 1<<31 - 1
 	maxArgumentBytes = 512 << 20
@@ -109,7 +110,7 @@ func (p *Parser) Incomplete(b []byte) (name []byte, args int) {
 	return b[p.bounds[0]:p.bounds[1]], len(p.bounds)/2 + p.left
 }
 
-// Skip treats the incomplete command as one that has exceeded the limits.
+// Skip discards the rest of the command that is still arriving. Next returns ErrTooLarge once that command has ended.
 func (p *Parser) Skip() { p.tooLarge = true }
 
 // beginArgument parses the length of the next argument.

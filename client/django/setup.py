@@ -5,7 +5,7 @@ from tempfile import TemporaryDirectory
 
 from setuptools import setup
 
-# Zip archives and Git on Windows turn the link to the shared client into a text file.
+# django_holdfast/client is a symlink to the shared client. Zip archives and Git on Windows turn it into a text file.
 shared = {} if isdir("django_holdfast/client") else {"django_holdfast.client": "../python/holdfast_client/client"}
 
 with TemporaryDirectory() as empty:

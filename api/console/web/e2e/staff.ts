@@ -61,8 +61,9 @@ export class Staff {
   }
 
   /**
-   * Is `page.route` for a route that ends before its page does. Chromium can lose a request that starts while Playwright
-   * turns interception off, so a second route, which matches nothing, keeps it on.
+   * Use this instead of `page.route` if the test removes the route, with `unroute` or `times`. Playwright would then turn
+   * interception off, and Chromium can lose a request that starts at that moment. A second route, which matches nothing,
+   * keeps interception on.
    */
   async routeForNow(...args: Parameters<Page['route']>): Promise<void> {
     await this.page.context().route('about:never', (route) => route.continue())

@@ -22,8 +22,8 @@ export function AppRouterSync({ rendered, source }: Props): null {
   const [isPending, refresh] = useRefresh(isLeaving);
   const outdated = useRef<{ source: unknown; repeatedAt?: string }>(undefined);
 
-  // A refresh waits behind an action, or while the browser may be leaving. So a former user's page stays hidden
-  // until the server has rendered the new session. It also reappears if the last refresh fails to do that.
+  // A refresh can be late: it waits for a pending server action, or for a navigation that may leave the page. So hide
+  // the previous user's page until the server has rendered the new session, or the last refresh has ended without that.
   const isBehind = idIn(known) !== idIn(rendered);
   const [hasUserLeft, setHasUserLeft] = useState(false);
   const [checks, finishCheck] = useReducer((count: number) => count + 1, 0);

@@ -199,7 +199,7 @@ func mayHaveRun(err error) bool {
 	return !network || dial.Op != "dial"
 }
 
-// CountTooLow explains the count of a resumed write that takes several commands.
+// CountTooLow is the warning for a write that was retried on another node, whose response counts only its own work.
 const CountTooLow = "the count may be too low, because it leaves out an earlier attempt on another node"
 
 // prefer makes the next call begin with the i-th node.

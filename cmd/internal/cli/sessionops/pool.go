@@ -18,7 +18,7 @@ const (
 	// workers is the number of a list's entries that are handled at once. More would slow down other users' logins.
 	workers = 16
 	// stopGrace is how long running jobs may continue after Ctrl-C, so that their outcome is known.
-	// An erasure takes over a second, because it waits for webhooks.
+	// It must be long enough for an erasure, which waits a second for webhooks.
 	stopGrace = 3 * time.Second
 )
 

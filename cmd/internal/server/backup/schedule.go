@@ -26,7 +26,7 @@ const (
 	scheduleRetry = time.Minute
 	// restorePoll is how often the schedule checks whether a restore has ended.
 	restorePoll = time.Second
-	// damagePoll is how often the schedule checks whether a damaged newest archive was deleted.
+	// damagePoll applies while the newest archive is damaged: it's how often the schedule checks whether the file is gone.
 	damagePoll = 2 * time.Second
 	// beginTimeout is how long an operator's request for an archive waits until the archive begins.
 	beginTimeout = 2 * time.Second
