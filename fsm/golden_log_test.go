@@ -27,6 +27,7 @@ var newLogs = map[string]func(entries int) []Entry{
 	"log-erase.v1.hex":      Erasures,
 	"log-confirm.v1.hex":    confirmations,
 	"log-namesakes.v1.hex":  namesakes,
+	"log-issuedat.v1.hex":   datedLogins,
 	"log-access.v1.hex":     func(n int) []Entry { return chosen(17, 30_000).access(2 * n) },
 	"log-sweep.v3.hex":      func(n int) []Entry { return chosen(18, 30_000).retention(2 * n) },
 }
@@ -245,6 +246,41 @@ func namesakes(n int) []Entry {
 			if level == format.LevelNamesakes {
 				add(format.CmdRevokeUser, 4, Holder(own), &format.RevokeUserBody{KeepMillis: 60_000, OnlyLogins: true})
 			}
+		}
+	}
+	return entries
+}
+
+// datedLogins returns a log in which JWTs without a time of authentication create sessions, a backend steps some of them up, and
+// the provider's logouts arrive late. Its first half is below LevelIssuedAt.
+func datedLogins(n int) []Entry {
+	entries := []Entry{{Stamp: Midnight}}
+	now := func() session.Time { return Midnight.Add(time.Duration(len(entries)) * time.Second) }
+	add := func(what format.CommandType, version uint8, actor session.Actor, body format.CommandBody) {
+		command := format.EncodeCommand(format.Envelope{Type: what, Version: version, Actor: &actor}, body)
+		entries = append(entries, Entry{Stamp: now(), Commands: [][]byte{command}})
+	}
+	for i, level := range []uint16{format.LevelNamesakes, format.LevelIssuedAt} {
+		add(format.CmdLevel, 1, Service(), &format.LevelBody{Level: level})
+		for round := 0; len(entries) < (i+1)*n/2; round++ {
+			token, sid, issued := session.Token{ID: session.ID{1, byte(len(entries))}}, fmt.Sprint(len(entries)), now().Add(-time.Minute)
+			login := format.CreateBody{
+				ID: token.ID, Hash: token.Hash(), UserID: "ada", Data: []byte("{}"), IdleMillis: 600_000, AbsMillis: 600_000,
+				Issuer: "iss", SID: sid, Method: session.MethodJWT,
+			}
+			if round%3 == 2 {
+				login.AuthTime = issued
+			}
+			add(format.CmdCreate, uint8(4+i), LoginOf("ada", issued), &login)
+			if round%3 > 0 {
+				add(format.CmdStepUp, 1, BackendOf(token), &format.StepUpBody{Hash: session.SecretHash{1}, Method: "totp", AuthTime: now()})
+			}
+			logout := format.LogoutBody{Issuer: "iss", SID: sid, KeepMillis: 600_000, Token: [32]byte{byte(len(entries))}}
+			logout.IssuedAt, logout.ReceivedAt = issued, issued
+			if round%2 == 1 {
+				logout.IssuedAt, logout.ReceivedAt = issued.Add(-time.Second), now()
+			}
+			add(format.CmdLogout, 3, Service(), &logout)
 		}
 	}
 	return entries

@@ -232,7 +232,8 @@ func TestRestore_RequiresArchivesLevel(t *testing.T) {
 		m := l.Members[0]
 		before := l.Counted()
 		_, err := m.RestoreFrom(archive, "all")
-		if WantCode(t, err, session.CodeUpgradePending); !strings.Contains(err.Error(), "level 9, but this request needs 10") || l.Counted() != before {
+		want := fmt.Sprintf("level %d, but this request needs %d", format.BaseLevel, format.KnownLevel)
+		if WantCode(t, err, session.CodeUpgradePending); !strings.Contains(err.Error(), want) || l.Counted() != before {
 			t.Error(err)
 		}
 		l.RaisedTo(format.KnownLevel)

@@ -350,6 +350,18 @@ func goldenTenants() []golden {
 	}
 }
 
+// goldenDatedLogin returns what level 11 adds for login JWTs without a time of authentication.
+func goldenDatedLogin() []golden {
+	rec := goldenRecord()
+	rec.Auth.Time, rec.LoginIssuedAt = 0, midnight
+	actor := session.Actor{Login: &session.Login{UserID: rec.UserID, IssuedAt: midnight}}
+	read := func(b []byte) (any, error) { return DecodeSession(rec.ID, b) }
+	return []golden{
+		{"record with the time of its JWT", SessionKey(rec.ID), rec, EncodeSession(&rec), read},
+		goldenCommand("create", Envelope{Type: CmdCreate, Version: 5, Actor: &actor}, &CreateBody{ID: rec.ID, IdleMillis: 1000, AbsMillis: 1000}),
+	}
+}
+
 // goldenFiles returns what each file in testdata holds.
 func goldenFiles() map[string][]golden {
 	return map[string][]golden{
@@ -363,6 +375,7 @@ func goldenFiles() map[string][]golden {
 		"links.v1.hex":   goldenLinks(),
 		"links.v2.hex":   goldenMoves(),
 		"confirm.v1.hex": goldenConfirmations(),
+		"create.v5.hex":  goldenDatedLogin(),
 		"revokeuser.v4.hex": {
 			goldenCommand("reject logins", Envelope{Type: CmdRevokeUser, Version: 4}, &RevokeUserBody{UserID: "alice", KeepMillis: 1000, OnlyLogins: true}),
 		},

@@ -259,6 +259,9 @@ func (e *entry) insertArchived(rec *format.SessionRecord, n *session.RestoreCoun
 	if e.reached(format.LevelJoinIndex) && rec.Auth.Method == session.MethodJWT && rec.Auth.Time != 0 {
 		begun = min(begun, rec.Auth.Time) // of the provider's clock, as are the times of its logouts
 	}
+	if rec.LoginIssuedAt != 0 {
+		begun = min(begun, rec.LoginIssuedAt)
+	}
 	ended := e.providerLogout(rec.Auth.Issuer, rec.Auth.SID, rec.Auth.Subject)
 	switch {
 	case !rec.LiveAt(e.now),

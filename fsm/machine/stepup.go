@@ -50,7 +50,10 @@ func (e *entry) stepUp(env *format.Envelope) format.Reply {
 	if next.Session, err = h.Refreshed(e.now).SteppedUp(auth, body.Hash, body.Sealed, e.now); err != nil {
 		return rejectError(err)
 	}
-	next.KeptLogin = keptLogin
+	next.KeptLogin, next.LoginIssuedAt = keptLogin, 0
+	if keptLogin && e.reached(format.LevelIssuedAt) {
+		next.LoginIssuedAt = h.ProviderTime()
+	}
 	if was := h.Auth; e.reached(format.LevelRetention) && was.Method == session.MethodJWT && (auth.Method != was.Method || auth.Issuer != was.Issuer) {
 		next.FormerIssuer = cmp.Or(h.FormerIssuer, was.Issuer)
 	}
