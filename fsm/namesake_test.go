@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfastdb/holdfast/fsm/format"
 	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/session"
@@ -17,8 +16,8 @@ type twoPeople struct {
 	jwt               session.Actor // a login of the first person
 }
 
-func newTwoPeople(t *testing.T, level uint16) twoPeople {
-	m := NewLog(t, 1, AtLevel(level)).Members[0]
+func newTwoPeople(t *testing.T) twoPeople {
+	m := NewMember(t)
 	return twoPeople{
 		Member: m, own: m.CreateIn("", "1"), branch: m.CreateIn("branch", "1"), shop: m.LoginsIn("shop", 1)[0],
 		jwt: session.Actor{Login: &session.Login{UserID: "1", IssuedAt: m.Log.Clock().Add(-time.Second)}},
@@ -36,7 +35,7 @@ func TestRevokeUser_SparesNamesakeAndRejectsLogins(t *testing.T) {
 		"login JWT":            func(p twoPeople) session.Actor { return p.jwt },
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := newTwoPeople(t, format.KnownLevel)
+			p := newTwoPeople(t)
 			for range 2 { // the client has lost the first response
 				out, err := p.RevokeUser(t.Context(), session.RevokeUser{Actor: actor(p), Idempotency: Idem(1, 1)})
 				if out.Count != 2 || err != nil {
@@ -52,22 +51,17 @@ func TestRevokeUser_SparesNamesakeAndRejectsLogins(t *testing.T) {
 	}
 }
 
-func TestRevokeUser_EndsNamesakeForKeyOrBelowLevel10(t *testing.T) {
-	for level, actor := range map[uint16]func(twoPeople) session.Actor{
-		format.LevelOutages: func(p twoPeople) session.Actor { return Holder(p.own) },
-		format.KnownLevel:   func(twoPeople) session.Actor { return Service() },
-	} {
-		p := newTwoPeople(t, level)
-		must.Get(p.RevokeUser(t.Context(), session.RevokeUser{Actor: actor(p), UserID: "1"}))(t)
-		p.MustDead(p.shop)
-		_, err := p.logIn(t)
-		WantCode(t, err, session.CodeLoginInvalid)
-	}
+func TestRevokeUser_EndsNamesakeForKey(t *testing.T) {
+	p := newTwoPeople(t)
+	must.Get(p.RevokeUser(t.Context(), session.RevokeUser{Actor: Service(), UserID: "1"}))(t)
+	p.MustDead(p.shop)
+	_, err := p.logIn(t)
+	WantCode(t, err, session.CodeLoginInvalid)
 }
 
 // A logout that spares a namesake takes several commands, and a login can get in before the one that rejects it.
 func TestRevokeUser_EndsLoginBetweenItsCommands(t *testing.T) {
-	p := newTwoPeople(t, format.KnownLevel)
+	p := newTwoPeople(t)
 	must.Get(p.Revoke(t.Context(), session.Revoke{Actor: Holder(p.branch)}))(t)
 	var late session.Token
 	commands := 0
@@ -85,7 +79,7 @@ func TestRevokeUser_EndsLoginBetweenItsCommands(t *testing.T) {
 }
 
 func TestPatchUser_SparesNamesake(t *testing.T) {
-	p := newTwoPeople(t, format.KnownLevel)
+	p := newTwoPeople(t)
 	out, err := p.PatchUser(t.Context(), session.PatchUser{Actor: BackendOf(p.own), UserID: "1", Patch: []byte(`{"plan":"pro"}`)})
 	shop := must.Get(p.ByID(t.Context(), p.shop.ID, session.Consistency{}))(t)
 	if out.Count != 2 || err != nil || shop.Session.Version != 1 {
@@ -94,7 +88,7 @@ func TestPatchUser_SparesNamesake(t *testing.T) {
 }
 
 func TestRevokeUser_ForOnePersonRejectsLogins(t *testing.T) {
-	p := newTwoPeople(t, format.KnownLevel)
+	p := newTwoPeople(t)
 	out := must.Get(p.RevokeUser(t.Context(), session.RevokeUser{Actor: Service(), UserID: "1", Person: session.Person{TenantID: "shop"}}))(t)
 	if out.Count != 1 {
 		t.Errorf("%d sessions have ended, want 1", out.Count)
@@ -102,19 +96,5 @@ func TestRevokeUser_ForOnePersonRejectsLogins(t *testing.T) {
 	p.MustDead(p.shop)
 	p.MustLiveAll([]session.Token{p.own, p.branch})
 	_, err := p.logIn(t)
-	WantCode(t, err, session.CodeLoginInvalid)
-}
-
-func TestRevokeUser_ForOnePersonBelowLevel10SparesNobody(t *testing.T) {
-	p := newTwoPeople(t, format.LevelOutages)
-	rest := session.RevokeUser{Actor: Service(), UserID: "1", Person: session.Person{Rest: true}}
-	_, err := p.RevokeUser(t.Context(), rest)
-	WantCode(t, err, session.CodeUpgradePending)
-	p.MustLiveAll([]session.Token{p.own, p.branch, p.shop})
-
-	must.Get(p.Revoke(t.Context(), session.Revoke{Actor: Holder(p.shop)}))(t)
-	must.Get(p.RevokeUser(t.Context(), rest))(t)
-	p.MustDead(p.branch)
-	_, err = p.logIn(t)
 	WantCode(t, err, session.CodeLoginInvalid)
 }
