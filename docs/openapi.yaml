@@ -2556,6 +2556,34 @@ paths:
                   missing: {type: array, items: {type: string}, description: "Only after 14 seconds: nodes that may still accept the sessions, for at most `max_staleness`."}
                   users: {type: array, items: {type: object}, description: "The only field in the response to `user_ids`. Each result has the fields above, or `code` and `detail`."}
         default: {$ref: "#/components/responses/Problem"}
+  /cluster/finish-upgrade/:
+    post:
+      operationId: finishUpgrade
+      tags: [cluster]
+      summary: Finish an upgrade now.
+      description: |
+        Needs an operator key. Raises the feature level to that of the members' release, after which you can't roll back. The leader does this by
+        itself once every member has run for 24 hours. The response is 409 while a member is down or runs an older release. You can repeat the request.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X POST $HOLDFAST/cluster/finish-upgrade/ -H "Authorization: Bearer $OPERATOR_KEY"
+      security: [{bearer: []}]
+      responses:
+        "200":
+          description: The upgrade is finished.
+          headers:
+            Holdfast-Node: {$ref: "#/components/headers/Node"}
+            Holdfast-Request-ID: {$ref: "#/components/headers/RequestID"}
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [feature_level]
+                additionalProperties: false
+                properties:
+                  feature_level: {type: integer, minimum: 0, description: "The cluster's feature level."}
+        default: {$ref: "#/components/responses/Problem"}
   /cluster/sweep/:
     post:
       operationId: sweep
@@ -3916,7 +3944,9 @@ components:
         healthy: {type: boolean, description: "Whether it has no known problem."}
         failure_tolerance: {type: integer, minimum: 0, description: "How many more voters can fail before writes stop."}
         log_clock_ahead_ms: {type: integer, minimum: 0, description: "How far the log's clock is ahead of all responding voters' clocks. Absent if it isn't."}
-        feature_level: {type: integer, minimum: 0, description: "Feature level of the log. It rises once every member supports the next level."}
+        feature_level: {type: integer, minimum: 0, description: "Feature level of the log. It rises when an upgrade is finished."}
+        next_feature_level: {type: integer, minimum: 0, description: "The level that finishing the upgrade will set. Present only with `rollback_until`."}
+        rollback_until: {type: string, format: date-time, description: "When the upgrade will finish by itself. Absent if none is pending, or while a member is down or runs the previous release."}
         members:
           type: array
           items:

@@ -36,10 +36,10 @@ func TestLevel_RisesWhenAllMembersAnnounce(t *testing.T) {
 	}{
 		{"the base level waits for nobody", 0, format.BaseLevel, 1},
 		{"a silent member", 0, format.BaseLevel, 0},
-		{"a member of 0.19.0", 9, 9, 0},
+		{"a member of the last release", format.BaseLevel, format.BaseLevel, 0},
 		{"more than this release knows", format.KnownLevel + 5, format.KnownLevel, 1},
 		{"once is enough", format.KnownLevel, format.KnownLevel, 0},
-		{"an old member again", 9, format.KnownLevel, 0},
+		{"an old member again", format.BaseLevel, format.KnownLevel, 0},
 	} {
 		l.MemberLevel = c.announced
 		before := l.Proposals

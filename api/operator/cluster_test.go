@@ -16,6 +16,28 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
+func TestFinishUpgrade_NeedsEveryMember(t *testing.T) {
+	n := NewNode(t, nil) // whose cluster is at level 2
+	upgraded := clusterstatus.Member{ID: "n2", Configured: true, FeatureLevel: 3}
+	older := clusterstatus.Member{ID: "n3", Configured: true, FeatureLevel: 2}
+	down := clusterstatus.Member{ID: "n4", Configured: true, State: clusterstatus.StateDown}
+	for _, c := range []struct {
+		members []clusterstatus.Member
+		status  int
+		says    string
+	}{
+		{[]clusterstatus.Member{upgraded, older}, 409, "n3 runs an older release"},
+		{[]clusterstatus.Member{upgraded, down}, 409, "n4 is down"},
+		{[]clusterstatus.Member{upgraded, {ID: "not admitted", FeatureLevel: 1}}, 200, `"feature_level":3`},
+		{[]clusterstatus.Member{older, down}, 200, `"feature_level":2`},
+	} {
+		n.Cluster.Others = c.members
+		if got := n.Do("POST", "/cluster/finish-upgrade/", "", Bearer(n.Operator)).Want(c.status); !strings.Contains(string(got.Body), c.says) {
+			t.Errorf("%s, want %s", got.Body, c.says)
+		}
+	}
+}
+
 func TestMembership_Changes(t *testing.T) {
 	n := NewNode(t, nil)
 	asOperator := Bearer(n.Operator)

@@ -77,6 +77,17 @@ func TestClusterRestart_RestartsInTurnLeaderLast(t *testing.T) {
 	}
 }
 
+func TestClusterRestart_SaysUntilWhenYouCanRollBack(t *testing.T) {
+	for until, says := range map[string]bool{"2026-03-02T12:00:00.000Z": true, "": false} {
+		c := newRestartable(t)
+		c.change = func(s *clusterstatus.Status) { s.RollbackUntil = until }
+		_, out, _ := c.restart("--yes", "--command", c.command())
+		if _, end, _ := strings.Cut(out, "done: healthy"); strings.Contains(end, "roll back the upgrade until 2026-03-02 12:00 UTC") != says {
+			t.Errorf("with the time %q:\n%s", until, out)
+		}
+	}
+}
+
 func TestClusterRestart_StopsAtFailureAndResumes(t *testing.T) {
 	c := newRestartable(t)
 	command := c.command()

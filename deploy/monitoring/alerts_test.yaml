@@ -658,27 +658,30 @@ tests:
     interval: 1m
     input_series:
       - series: 'holdfast_cluster_feature_level{job="holdfast", instance="n1"}'
-        values: '1x500'
+        values: '1x3000'
       - series: 'holdfast_cluster_feature_level_known{job="holdfast", instance="n1"}'
-        values: '2x500'
+        values: '2x3000'
     alert_rule_test:
-      - eval_time: 7h
+      - eval_time: 49h
         alertname: HoldfastFeatureLevelHeld
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast}
             exp_annotations:
-              summary: "holdfast has been below the feature level of its newest release for six hours"
-              description: "A member is down or runs an older release."
+              summary: "holdfast has been below the feature level of its newest release for two days"
+              description: "A member is down, runs an older release, or restarts every day."
               runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastfeaturelevelheld
   - name: HoldfastFeatureLevelHeld stays silent
     interval: 1m
     input_series:
       - series: 'holdfast_cluster_feature_level{job="holdfast", instance="n1"}'
-        values: '2x500'
+        values: '1x1800 2x1200'
       - series: 'holdfast_cluster_feature_level_known{job="holdfast", instance="n1"}'
-        values: '2x500'
+        values: '2x3000'
     alert_rule_test:
-      - eval_time: 7h
+      - eval_time: 29h
+        alertname: HoldfastFeatureLevelHeld
+        exp_alerts: []
+      - eval_time: 49h
         alertname: HoldfastFeatureLevelHeld
         exp_alerts: []
   - name: HoldfastKeysDiffer fires

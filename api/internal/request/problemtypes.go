@@ -127,7 +127,7 @@ var ProblemTypes = map[session.Code]problemType{
 	},
 	session.CodeUpgradePending: {
 		Status: http.StatusServiceUnavailable, Title: "An upgrade is not finished", retryAfter: "5",
-		Help: "A member is down or runs a release without this feature. Upgrade every member, or remove members that are gone for good.",
+		Help: "The request needs a newer feature level. Upgrade every member, and run holdfast cluster finish-upgrade.",
 	},
 	session.CodeImpersonated: {
 		Status: http.StatusForbidden, Title: "Not allowed while impersonating",

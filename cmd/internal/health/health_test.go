@@ -100,7 +100,7 @@ func TestReport_FindsProblemsWithRemedies(t *testing.T) {
 		}, Bad, "storage", "n3: the file system of the data directory is read-only", "repair the disks"},
 		{"nothing may be lost", func(s *clusterstatus.Status, _, _, _ *clusterstatus.Member) { s.FailureTolerance = 0 }, Warn, "tolerance", "one more voter", "add voters"},
 		{"two voters", func(_ *clusterstatus.Status, _, _, three *clusterstatus.Member) { three.Voter = false }, Warn, "voters", "there are 2", "add or demote"},
-		{"two versions", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { two.Version = "v2" }, Warn, "versions", "n1, n3: v1; n2: v2", "finish the upgrade"},
+		{"two versions", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { two.Version = "v2" }, Warn, "versions", "n1, n3: v1; n2: v2", "upgrade the other nodes"},
 		{"states that differ", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { two.StateHash = "9:bb" }, Bad, "state-hash", "n1, n3: 9:aa; n2: 9:bb", "keep all data"},
 		{"keys files that differ", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { two.KeysDigest = "" }, Bad, "keys-file", "the nodes' keys files differ", "copy one keys file"},
 		{"a rotation", func(_ *clusterstatus.Status, one, two, three *clusterstatus.Member) {

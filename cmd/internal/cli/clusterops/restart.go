@@ -218,6 +218,9 @@ func (r *rollingRestart) report(err error) error {
 	}
 	if err == nil && !r.DryRun {
 		r.say("done: %s", health.Verdict(*r.cluster.status))
+		for _, f := range health.Upgrade(*r.cluster.status) {
+			r.say("%s; %s", f.Text, f.Remedy)
+		}
 	}
 	return err
 }

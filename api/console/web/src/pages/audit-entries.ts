@@ -59,6 +59,7 @@ const actions: Record<string, string> = {
   'leadership.transfer': 'Transferred leadership',
   'cluster_key.rotate': 'Rotated the cluster key',
   'cluster.revoke_all': 'Logged everyone out',
+  'cluster.finish_upgrade': 'Finished an upgrade',
   'cluster.sweep': 'Removed expired sessions',
   'snapshot.save': 'Downloaded a backup',
   'snapshot.restore': 'Restored a backup',

@@ -1,0 +1,45 @@
+package health
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
+	"github.com/holdfastdb/holdfast/fsm/format"
+)
+
+func TestUpgrade_SaysWhetherARollbackIsPossible(t *testing.T) {
+	const newest = format.KnownLevel
+	if waitsFor[newest] == "" {
+		t.Fatalf("say in waitsFor what level %d adds", newest)
+	}
+	for _, c := range []struct {
+		name   string
+		change func(*clusterstatus.Status)
+		says   string
+	}{
+		{"the window", func(s *clusterstatus.Status) {
+			s.NextLevel, s.RollbackUntil = newest, "2026-03-02T12:30:00.000Z"
+		}, "until 2026-03-02 12:30 UTC, and " + describeLevel(newest) + " waits"},
+		{"a member is down", func(s *clusterstatus.Status) { down(&s.Members[2], "") }, waitsFor[newest] + ") waits, because n3 is down"},
+		{"a new cluster is about to raise its level", func(*clusterstatus.Status) {}, ""},
+		{"a member is down after the upgrade", func(s *clusterstatus.Status) { s.FeatureLevel = newest; down(&s.Members[2], "") }, ""},
+		{"a member is down without a leader", func(s *clusterstatus.Status) { down(&s.Members[0], "") }, ""},
+	} {
+		s := healthy()
+		s.FeatureLevel = newest - 1
+		for i := range s.Members {
+			s.Members[i].FeatureLevel = newest
+		}
+		c.change(&s)
+		var said Finding
+		for _, f := range Report(s, nil, now) {
+			if f.Subject == "upgrade" {
+				said = f
+			}
+		}
+		if !strings.Contains(said.Text, c.says) || strings.Contains(said.Remedy, "holdfast cluster finish-upgrade") != (c.says != "") {
+			t.Errorf("%s: %+v", c.name, said)
+		}
+	}
+}
