@@ -187,3 +187,42 @@ func TestOverwritten_FindsChangedField(t *testing.T) {
 		}
 	}
 }
+
+func TestPolicy_TellsTheOperatorOfUnlistedFields(t *testing.T) {
+	data := must.Get(CanonicalObject([]byte(`{"ada@example.com":1,"cart":1,"role":1,"theme":1}`)))(t)
+	plain, listed := &Session{Data: data}, &Session{Data: data, Writable: []string{"cart"}}
+	fromLogin := &Session{Data: data, Auth: Auth{Method: MethodJWT}}
+	for name, c := range map[string]struct {
+		policy  Policy
+		session *Session
+		patch   string
+		fields  []string
+		noList  bool
+	}{
+		"stored":                   {Policy{}, plain, `{"cart":2,"theme":null}`, []string{"cart", "theme"}, false},
+		"not stored":               {Policy{}, plain, `{"new":1}`, nil, true},
+		"stored, but no name":      {Policy{}, plain, `{"ada@example.com":2}`, nil, true},
+		"protected":                {Policy{}, plain, `{"role":2}`, nil, false},
+		"after a protected one":    {Policy{}, plain, `{"role":2,"theme":2}`, []string{"theme"}, false},
+		"protected, with *":        {Policy{Writable: []string{AnyKey}}, plain, `{"role":2,"theme":2}`, nil, false},
+		"general list":             {Policy{Writable: []string{"cart"}}, plain, `{"cart":2,"new":1,"theme":2}`, []string{"theme"}, false},
+		"empty general list":       {Policy{Writable: []string{}}, plain, `{"new":1}`, nil, false},
+		"own list":                 {Policy{}, listed, `{"cart":2,"new":1,"theme":2}`, []string{"theme"}, false},
+		"list for logins":          {Policy{LoginWritable: []string{"cart"}}, fromLogin, `{"new":1,"theme":2}`, []string{"theme"}, false},
+		"list only for the others": {Policy{LoginWritable: []string{"cart"}}, plain, `{"new":1}`, nil, true},
+	} {
+		c.policy.ProtectedKeys = []string{"role"}
+		err := c.policy.CheckPatch(new(Actor).Access(c.session), c.session, []byte(c.patch))
+		got := new(Unlisted)
+		errors.As(err, &got)
+		if !errors.Is(err, ErrProtectedKey) || !slices.Equal(got.Fields, c.fields) || got.NoList != c.noList {
+			t.Errorf("%s: got %v, %q, and %t", name, err, got.Fields, got.NoList)
+		}
+	}
+
+	forwarding := &Actor{Service: true, ForUser: true}
+	_, err := Policy{}.CheckStart(forwarding.Access(listed), Canonical{}, []string{"theme"}, &Session{})
+	if got, ok := errors.AsType[*Unlisted](err); !ok || !slices.Equal(got.Fields, []string{"theme"}) {
+		t.Errorf("a carried field: got %#v", err)
+	}
+}

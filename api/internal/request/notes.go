@@ -70,15 +70,18 @@ func (c *Call) NoteRejectedLogin(err error) {
 		return
 	}
 	rejection := session.Rejection{Client: c.Client, Reason: cmp.Or(rejected.Detail, ProblemTypes[rejected.Code].Title)}
-	kind := "login"
+	kind, reason := "login", rejection.Reason
+	if rejected.Code == session.CodeProtectedKey { // the detail quotes a key that the user has chosen
+		reason = "protected_key: the login sets a field that users may not write, which the user's history names"
+	}
 	if c.Applicant != nil && c.Applicant.UserID != "" {
 		rejection.UserID, rejection.TenantID = c.Applicant.UserID, c.Applicant.TenantID
-		kind += " " + rejection.TenantID + " " + rejection.UserID + " " + rejection.Reason
+		kind += " " + rejection.TenantID + " " + rejection.UserID + " " + reason
 	}
 	if !c.MayNote(kind) {
 		return
 	}
-	c.Log().Warn("a login was refused", "user_id", Clip(rejection.UserID), "reason", rejection.Reason, "request_id", c.ID)
+	c.Log().Warn("a login was refused", "user_id", Clip(rejection.UserID), "reason", reason, "request_id", c.ID)
 	if rejection.UserID == "" || !c.node.rejectedLogins.AllowN(c.Started, 1) {
 		return
 	}
