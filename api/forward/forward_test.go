@@ -334,6 +334,20 @@ func TestLogin_StaysEndedAfterALogout(t *testing.T) {
 	}
 }
 
+func TestLogin_OutlivesALateLogoutWithoutAuthTime(t *testing.T) {
+	s := newSite(t, nil)
+	s.provider.Users["ada"]["auth_time"] = nil
+	earlier := s.loggedIn("ada")
+	s.wait(2 * time.Second)
+	events := map[string]any{"http://schemas.openid.net/event/backchannel-logout": map[string]any{}}
+	form := "logout_token=" + s.provider.Sign(jwt.MapClaims{"sub": "ada", "aud": "wiki", "jti": "1", "events": events})
+	s.wait(20 * time.Second)
+	later := s.loggedIn("ada")
+	s.Do("POST", "/api/backchannel-logout/", form, "Content-Type: application/x-www-form-urlencoded").Want(200)
+	earlier.check("app=wiki").Want(401)
+	later.check("app=wiki").Want(200)
+}
+
 func TestLogin_MeetsRequirementsOrStops(t *testing.T) {
 	s := newSite(t, nil)
 	b := s.loggedIn("ada")

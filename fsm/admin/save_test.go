@@ -113,7 +113,7 @@ func TestSave_RejectsDamagedTable(t *testing.T) {
 
 // These archives have a correct checksum and state hash, but no node writes such content.
 func TestReadArchive_RejectsForgery(t *testing.T) {
-	m := NewMember(t)
+	m := NewMember(t, AtLevel(format.LevelNamesakes))
 	m.Login("alice", `{"n":1}`)
 	archive := m.Saved()
 	var pairs []Pair
@@ -166,6 +166,7 @@ func TestReadArchive_RejectsForgery(t *testing.T) {
 		"no version":               altered(func(r *format.SessionRecord) { r.Version = 0 }),
 		"no end":                   altered(func(r *format.SessionRecord) { r.AbsoluteExpiresAt = r.CreatedAt + 1<<50 }),
 		"queued behind its end":    altered(func(r *format.SessionRecord) { r.QueuedAt = r.ExpiresAt() + 1 }),
+		"a field of a later level": altered(func(r *format.SessionRecord) { r.LoginIssuedAt = Midnight }),
 		"a zero in a name":         altered(func(r *format.SessionRecord) { r.UserID = "a\x00b" }),
 		"a user without a session": func(p []Pair, _ *snapshot.Header) []Pair {
 			p[at(format.PrefixAccount)].Key = format.AccountKey("alice2")
