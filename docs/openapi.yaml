@@ -130,7 +130,7 @@ tags:
   - name: cluster
     x-displayName: Cluster
     description: "Check the cluster and change its members."
-    x-order: [getClusterStatus, getClusterFindings, getTimeline, getFigures, promoteNode, demoteNode, drainNode, removeNode, transferLeadership, sweep]
+    x-order: [getClusterStatus, getClusterFindings, getTimeline, getFigures, promoteNode, demoteNode, drainNode, removeNode, transferLeadership, finishUpgrade, sweep]
   - name: keys
     x-displayName: Keys and the audit trail
     description: "Manage API keys and the cluster key, and see who changed what."
