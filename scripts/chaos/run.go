@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -28,6 +29,26 @@ type plan struct {
 	size  int
 	lasts time.Duration
 	seed  uint64
+}
+
+// turns returns the faults in the order in which they happen. It begins to count the time with the first one.
+func (p plan) turns(random *rand.Rand) iter.Seq[fault.Row] {
+	return func(yield func(fault.Row) bool) {
+		rows, until := p.rows, time.Now().Add(p.lasts)
+		for turn := 0; turn < len(rows) || time.Now().Before(until); turn++ {
+			if turn%len(rows) == 0 {
+				random.Shuffle(len(rows), func(i, j int) { rows[i], rows[j] = rows[j], rows[i] })
+			}
+			if !yield(rows[turn%len(rows)]) {
+				return
+			}
+		}
+		for _, row := range rows {
+			if row.Last != nil && !yield(*row.Last) {
+				return
+			}
+		}
+	}
 }
 
 // isPair reports whether the run injects one pair of faults. Such a run is short and light: it has no visitors and no webhook.
@@ -197,13 +218,8 @@ func (c config) injectFaults(ctx context.Context, this plan, w *world.World, to 
 	}
 	r.Control.Undone, r.Control.Healthy = to.Now(), to.Now()
 	conditions := fault.Conditions{Random: rand.New(rand.NewPCG(this.seed, uint64(this.size))), Longest: c.longest}
-	rows := this.rows
-	until := time.Now().Add(this.lasts)
-	for turn := 0; turn < len(rows) || time.Now().Before(until); turn++ {
-		if turn%len(rows) == 0 {
-			conditions.Random.Shuffle(len(rows), func(i, j int) { rows[i], rows[j] = rows[j], rows[i] })
-		}
-		o, err := rows[turn%len(rows)].Inject(ctx, w, conditions, to)
+	for row := range this.turns(conditions.Random) {
+		o, err := row.Inject(ctx, w, conditions, to)
 		if err != nil {
 			return err
 		}

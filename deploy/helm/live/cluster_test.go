@@ -139,7 +139,12 @@ type status struct {
 	Leader       string
 	Healthy      bool
 	FeatureLevel int `json:"feature_level"`
-	Members      []struct{ Voter bool }
+	Members      []member
+}
+
+type member struct {
+	Voter        bool
+	FeatureLevel int `json:"feature_level"` // the highest that its release knows
 }
 
 // awaitVoters waits until the StatefulSet is up to date, and the cluster is healthy with this many members, all of them voters.
@@ -149,7 +154,7 @@ func (c *cluster) awaitVoters(want int, flags ...string) (s status) {
 	c.eventually("the cluster is healthy", func() bool {
 		said, err := c.try(append(strings.Fields("kubectl exec holdfast-0 -- /holdfast cluster status -o json"), flags...)...)
 		return err == nil && json.Unmarshal([]byte(said), &s) == nil && s.Healthy && len(s.Members) == want &&
-			!slices.Contains(s.Members, struct{ Voter bool }{})
+			!slices.ContainsFunc(s.Members, func(m member) bool { return !m.Voter })
 	})
 	c.kubectl("wait", "--for=condition=Ready", "--timeout=2m", "pod", "-l", "app.kubernetes.io/name=holdfast")
 	return s

@@ -32,6 +32,8 @@ func TestKubernetes_LifecycleLosesNoSessions(t *testing.T) {
 	}{
 		{"install the previous release", false, r.install},
 		{"upgrade", false, r.upgrade},
+		{"roll back", false, r.rollBack},
+		{"upgrade again and finish", false, r.finishUpgrade},
 		{"delete the leader's pod", false, r.deleteLeader},
 		{"delete all pods", true, r.deleteAll},
 		{"scale up and down", false, r.scale},
@@ -100,6 +102,23 @@ func (r *release) upgrade() {
 	r.must(r.helm("upgrade"))
 	r.awaitVoters(3)
 	r.sh("kubectl exec holdfast-0 -- /holdfast doctor")
+}
+
+func (r *release) rollBack() {
+	r.sh("helm rollback holdfast")
+	s := r.awaitVoters(3, "--addr", "127.0.0.1:8080")
+	images := r.kubectl("get", "pods", "-l", "app.kubernetes.io/name=holdfast", "-o", "jsonpath={.items[*].spec.containers[0].image}")
+	if strings.Count(images, r.tag("previous")) != 3 || s.FeatureLevel != s.Members[0].FeatureLevel {
+		r.t.Fatalf("after the rollback, the pods run %s, and the status is %+v", images, s)
+	}
+}
+
+func (r *release) finishUpgrade() {
+	r.upgrade()
+	r.sh("kubectl exec holdfast-0 -- /holdfast cluster finish-upgrade")
+	if s := r.awaitVoters(3); s.FeatureLevel != s.Members[0].FeatureLevel {
+		r.t.Fatalf("after finish-upgrade, the status is %+v", s)
+	}
 }
 
 func (r *release) deleteLeader() {

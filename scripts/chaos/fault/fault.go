@@ -25,6 +25,7 @@ type Row struct {
 	OneSick   bool // see history.Fault
 	Orderly   bool // see history.Fault
 	Degree    history.Degree
+	Last      *Row // a step that can't be undone, which happens once, at the end of the run
 	inject    func(context.Context, *Injection) error
 }
 
@@ -45,7 +46,10 @@ func Rows() []Row {
 		{Name: "crash", Does: "nodes crash at each crash point of their code, one after the other", Needs: world.Hooks, inject: crashEverywhere},
 		{Name: "remove-leader", Does: "the leader is removed and replaced", Contained: true, inject: removeLeader},
 		{Name: "rolling-restart", Does: "restart of one node after the other with SIGTERM", OneSick: true, Orderly: true, inject: rollingRestart},
-		{Name: "releases", Does: "nodes switch between this release and the previous one", Needs: world.Release, inject: changeRelease},
+		{
+			Name: "releases", Does: "all nodes are upgraded from the previous release and rolled back; the last upgrade is finished",
+			Needs: world.Release, inject: upgradeAndRollBack, Last: &Row{Name: "finish-upgrade", inject: upgradeAndFinish},
+		},
 
 		{Name: "cut-leader", Does: "the leader is isolated", Needs: world.Hosts, Contained: true, OneSick: true, inject: cutLeader},
 		{Name: "cut-follower", Does: "a follower is isolated", Needs: world.Hosts, Contained: true, OneSick: true, inject: cutFollower},

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"slices"
 	"syscall"
 	"time"
 
@@ -39,42 +38,82 @@ func (s *Injection) stop(ctx context.Context, node int) error {
 	return err
 }
 
-// rollingRestart restarts the nodes one by one, the leader last. After each restart it waits for the cluster and for the
-// load balancer, as the manual tells operators to.
+// rollingRestart restarts the nodes one by one, the leader last.
 func rollingRestart(ctx context.Context, s *Injection) error {
 	for _, n := range append(s.followers(), s.leader) {
-		if err := s.stop(ctx, n); err != nil {
-			return err
-		}
-		if err := s.undoAll(); err != nil {
-			return err
-		}
-		if err := s.AwaitHealth(ctx); err != nil {
-			return err
-		}
-		if err := s.AwaitBalancer(ctx); err != nil {
+		if err := s.restartInOrder(ctx, n); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// changeRelease upgrades one node from the previous release to the current one, or downgrades one. At least one node always
-// runs the previous release: once all nodes have run the current one, no node can go back.
-func changeRelease(ctx context.Context, s *Injection) error {
-	older := slices.DeleteFunc(s.all(), func(n int) bool { return !s.IsOlder(n) })
-	newer := slices.DeleteFunc(s.all(), s.IsOlder)
-	upgrade := len(newer) == 0 || len(older) > 1 && s.Random.IntN(2) == 0
-	choice := newer
-	if upgrade {
-		choice = older
-	}
-	n := choice[0]
-	if err := s.stop(ctx, n); err != nil {
+// restartInOrder restarts one node. Then it waits for the cluster and for the load balancer, as the manual tells operators to.
+func (s *Injection) restartInOrder(ctx context.Context, node int) error {
+	if err := s.stop(ctx, node); err != nil {
 		return err
 	}
-	s.SetOlder(n, !upgrade)
-	s.addProof("%d of %d nodes ran the previous release before", len(older), s.Size())
+	if err := s.undoAll(); err != nil {
+		return err
+	}
+	if err := s.AwaitHealth(ctx); err != nil {
+		return err
+	}
+	return s.AwaitBalancer(ctx)
+}
+
+// upgradeAndRollBack upgrades all nodes from the previous release, and then rolls all of them back.
+func upgradeAndRollBack(ctx context.Context, s *Injection) error {
+	if err := s.switchRelease(ctx, false); err != nil {
+		return err
+	}
+	// A feature level that rises too early must have time to do so.
+	if err := harness.Pause(ctx, 6*time.Second); err != nil {
+		return err
+	}
+	if err := s.switchRelease(ctx, true); err != nil {
+		return err
+	}
+	s.proofs = []string{fmt.Sprintf("all %d nodes were upgraded and rolled back", s.Size())}
+	return nil
+}
+
+// upgradeAndFinish upgrades all nodes from the previous release, and finishes the upgrade. No node can go back afterward.
+func upgradeAndFinish(ctx context.Context, s *Injection) error {
+	if err := s.switchRelease(ctx, false); err != nil {
+		return err
+	}
+	if _, err := s.Verb(ctx, "cluster", "finish-upgrade", "--addr", s.Nodes[0].HTTPAddr, "--key", s.Operator); err != nil {
+		return err
+	}
+	err := harness.Poll(ctx, 10*time.Second, func() error {
+		status, err := s.Status(ctx, s.Nodes[0])
+		if err != nil {
+			return err
+		}
+		if known := status.Members[0].FeatureLevel; status.FeatureLevel != known {
+			return fmt.Errorf("the feature level is %d instead of %d", status.FeatureLevel, known)
+		}
+		s.proofs = []string{fmt.Sprintf("all %d nodes were upgraded, and the feature level is %d", s.Size(), status.FeatureLevel)}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return harness.Pause(ctx, 3*time.Second) // the clients use the new level
+}
+
+// switchRelease restarts the nodes in random order, with the previous release or the current one.
+func (s *Injection) switchRelease(ctx context.Context, older bool) error {
+	for _, n := range s.all() {
+		s.SetOlder(n, older)
+		if err := s.restartInOrder(ctx, n); err != nil {
+			return err
+		}
+		if err := s.pauseRandomly(ctx, 200*time.Millisecond, 3*time.Second); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 

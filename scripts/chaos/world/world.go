@@ -219,9 +219,6 @@ func (w *World) SetOlder(node int, older bool) {
 	}
 }
 
-// IsOlder reports whether the node is set to use the previous release.
-func (w *World) IsOlder(node int) bool { return w.Nodes[node].Bin == w.cfg.OlderBin }
-
 // Close ends all processes and removes networks and disks.
 func (w *World) Close() error {
 	w.children.KillAll()
