@@ -111,6 +111,15 @@ func TestLevel_LaggingNodeCatchesUpFirst(t *testing.T) {
 	}
 }
 
+func TestLevel_FollowerHasTheLevelThatItRaised(t *testing.T) {
+	behind := NewLog(t, 2, AtLevel(format.BaseLevel)).Members[1]
+	behind.Behind = true
+	must.Do(t, behind.RaiseLevelTo(t.Context(), format.KnownLevel))
+	if reached, _ := behind.Machine.Level(); reached != format.KnownLevel {
+		t.Errorf("it is at level %d", reached)
+	}
+}
+
 func TestLevel_FirstLoginWaitsBrieflyForBaseLevel(t *testing.T) {
 	InBubble(t, 2, func(t *testing.T, l *Log) {
 		l.Set(func() { l.MemberLevel = 0 })
