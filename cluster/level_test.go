@@ -89,6 +89,17 @@ func TestRollbackWindow_FollowsTheNodesClock(t *testing.T) {
 	})
 }
 
+func TestRollbackWindow_BeginsWhenTheLastOldMemberIsRemoved(t *testing.T) {
+	simulateAt(t, 1, 4, func(s *sim) {
+		s.install(2, "n1", "n2", "n3")
+		s.age(48*time.Hour, s.ids...)
+		s.kill("n4")
+		s.mustChange(s.leader(), Change{Verb: VerbRemove, ID: "n4", Force: true})
+		s.wantLevel("after the removal", 1)
+		s.wantRollback("after the removal", 24*time.Hour)
+	})
+}
+
 func TestRollbackWindow_NewClusterHasNone(t *testing.T) {
 	bubble(t, 3, nil, func(s *sim) {
 		for _, one := range s.nodes {

@@ -127,7 +127,7 @@ var ProblemTypes = map[session.Code]problemType{
 	},
 	session.CodeUpgradePending: {
 		Status: http.StatusServiceUnavailable, Title: "An upgrade is not finished", retryAfter: "5",
-		Help: "The request needs a newer feature level. Upgrade every member, and run holdfast cluster finish-upgrade.",
+		Help: "The request needs a newer feature level. Upgrade every member, and run holdfast cluster finish-upgrade, after which you can't roll back.",
 	},
 	session.CodeImpersonated: {
 		Status: http.StatusForbidden, Title: "Not allowed while impersonating",

@@ -19,7 +19,7 @@ var waitsFor = map[uint16]string{
 func Upgrade(s clusterstatus.Status) []Finding {
 	if until, err := time.Parse(time.RFC3339, s.RollbackUntil); err == nil {
 		return []Finding{Warning("upgrade",
-			"check your apps, then run holdfast cluster finish-upgrade, or put the previous release back on each node; "+
+			"check your apps, then run holdfast cluster finish-upgrade, or go back to a release with feature level "+fmt.Sprint(s.FeatureLevel)+"; "+
 				"the upgrade finishes by itself only after a day in which no node restarts",
 			"you can roll back the upgrade until %s, and %s waits until then", until.Format("2006-01-02 15:04 MST"), describeLevel(s.NextLevel))}
 	}
