@@ -226,3 +226,23 @@ func TestPolicy_TellsTheOperatorOfUnlistedFields(t *testing.T) {
 		t.Errorf("a carried field: got %#v", err)
 	}
 }
+
+func TestPolicy_LoginDataNeedsNoListInTheOldSession(t *testing.T) {
+	forwarding, theme := Actor{Service: true, ForUser: true}, []string{"theme"}
+	for name, c := range map[string]struct {
+		old, next []string
+		want      error
+	}{
+		"only the new session has a list": {nil, theme, nil},
+		"both list the field":             {theme, theme, nil},
+		"the old list lacks it":           {[]string{"cart"}, theme, ErrProtectedKey},
+		"the new list lacks it":           {nil, []string{"cart"}, ErrProtectedKey},
+		"neither has a list":              {nil, nil, ErrProtectedKey},
+	} {
+		access := forwarding.Access(&Session{Writable: c.old})
+		_, err := DefaultPolicy().CheckStart(access, Canonical{[]byte(`{"theme":1}`)}, nil, &Session{Writable: c.next})
+		if !errors.Is(err, c.want) {
+			t.Errorf("%s: got %v, want %v", name, err, c.want)
+		}
+	}
+}
