@@ -52,8 +52,11 @@ info:
     `HEAD` works wherever `GET` does.
 
     Parameter names ignore case, `-`, and `_`, so `dry-run` is `dry_run`. If you send several spellings, the documented one counts. Unknown
-    parameters are ignored, but the log names them if the call changes the cluster. If a parameter names a tenant, calls that log out other
-    sessions or delete items respond with 400 instead of ignoring it. To get a list's next page, pass the response's `next` as `cursor` or `after`.
+    parameters are ignored, but the log names them if the call changes the cluster. To get a list's next page, pass the response's `next` as `cursor` or `after`.
+
+    If a key selects sessions, events, or items, a named tenant is never ignored. A parameter with `tenant` in its name gets 400, unless the
+    call documents it. So does a field with such a name in the body of a `DELETE`. Session data and items' values aren't inspected. Logins, and calls
+    that a user makes with a token or a login JWT, ignore such a parameter like any unknown one.
 
     A `+` in a value means a space, so `ada+shop@example.com` finds nothing. Send a plus sign as `%2B`. The `Holdfast-Hint` response header
     names any parameter that has a `+`.
@@ -2448,7 +2451,7 @@ paths:
         until they expire.
 
         Unlinked sessions that frameworks keep in items or Redis values aren't covered. `untouched` names the namespaces that may have some,
-        because they have an unlinked item, or 10,000 items or more. `empty_items` and
+        because they have an unlinked item, or too many items to check in three seconds. `empty_items` and
         `empty_redis` empty them completely, whatever the tenant and the time window.
       x-codeSamples:
         - lang: Shell
@@ -2489,6 +2492,7 @@ paths:
                   index: {type: integer, minimum: 0, description: "The log index of the change."}
                   emptied: {$ref: "#/components/schemas/Namespaces"}
                   untouched: {$ref: "#/components/schemas/Namespaces"}
+                  unchecked: {type: array, items: {type: string}, description: "Those of `untouched.items` that had too many items to check. All that were checked are linked."}
                   missing: {type: array, items: {type: string}, description: "Only after 14 seconds: nodes that may still accept the sessions, for at most `max_staleness`."}
         default: {$ref: "#/components/responses/Problem"}
   /cluster/users/erase/:
