@@ -72,8 +72,12 @@ func blocks(text string) ([]*pem.Block, error) {
 	}
 }
 
-// certificates returns the certificates among the PEM blocks without duplicates.
-func certificates(path string, blocks []*pem.Block) ([][]byte, error) {
+// readCertificates returns the certificates in the file at path, without duplicates.
+func readCertificates(path string) ([][]byte, error) {
+	blocks, err := read(path)
+	if err != nil {
+		return nil, err
+	}
 	var found [][]byte
 	for _, block := range blocks {
 		known := slices.ContainsFunc(found, func(der []byte) bool { return bytes.Equal(der, block.Bytes) })
@@ -87,8 +91,12 @@ func certificates(path string, blocks []*pem.Block) ([][]byte, error) {
 	return found, nil
 }
 
-// privateKey returns the first private key among the PEM blocks.
-func privateKey(path string, blocks []*pem.Block) (*pem.Block, error) {
+// LoadKey returns the first private key in the file at path.
+func LoadKey(path string) (*pem.Block, error) {
+	blocks, err := read(path)
+	if err != nil {
+		return nil, err
+	}
 	for _, block := range blocks {
 		switch {
 		case !strings.HasSuffix(block.Type, "PRIVATE KEY"):

@@ -166,3 +166,15 @@ func TestLoadKeyPair_ExplainsUnusableFiles(t *testing.T) {
 		}
 	}
 }
+
+func TestLoadLeaves_SkipsIssuersInAnyOrder(t *testing.T) {
+	root := issue(t, "root", nil)
+	middle := issue(t, "middle", root)
+	leaf := issue(t, "leaf", middle)
+	for _, text := range []string{leaf.certPEM(), root.certPEM() + leaf.certPEM() + middle.certPEM(), middle.certPEM() + root.certPEM() + leaf.certPEM()} {
+		got := must.Get(LoadLeaves(write(t, "chain.pem", []byte(text))))(t)
+		if len(got) != 1 || !got[0].Equal(leaf.cert) {
+			t.Errorf("got %d certificates, first %s", len(got), got[0].Subject)
+		}
+	}
+}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/cmd/internal/server/datadir"
+	"github.com/holdfastdb/holdfast/storage/textfile/pemfile"
 )
 
 // Files gives access to the key files of a development cluster. The files are created once, in a directory that only its
@@ -149,13 +150,9 @@ func (d Files) ensureLogin() error {
 }
 
 func (d Files) readLogin() (ed25519.PrivateKey, error) {
-	raw, err := os.ReadFile(d.loginKey())
+	block, err := pemfile.LoadKey(d.loginKey())
 	if err != nil {
 		return nil, err
-	}
-	block, _ := pem.Decode(raw)
-	if block == nil {
-		return nil, fmt.Errorf("%s holds no PEM block", d.loginKey())
 	}
 	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {

@@ -2,11 +2,14 @@ package remote
 
 import (
 	"crypto/tls"
+	"crypto/x509"
+	"errors"
 	"io"
 	"log"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
 
@@ -34,7 +37,30 @@ func TestTrustOwnNode_AcceptsOnlyThatCertificate(t *testing.T) {
 	must.Do(t, TrustOwnNode(own, certFile))
 	must.Do(t, ask(own))
 	must.Do(t, TrustOwnNode(impostor, certFile))
-	if err := ask(impostor); err == nil || !strings.Contains(err.Error(), "x509") {
+	if err := ask(impostor); err == nil || !strings.Contains(err.Error(), "x509") || !NeedsChange(err) {
 		t.Errorf("another certificate at the node's port: %v", err)
+	}
+
+	// The file may have several certificates, without a line break between them, and may be renewed while the command runs.
+	otherFile, otherKey := testkit.Certificate(t)
+	other := serve(otherFile, otherKey)
+	must.Do(t, TrustOwnNode(other, certFile))
+	joined := strings.TrimSpace(string(must.Get(os.ReadFile(certFile))(t))) + string(must.Get(os.ReadFile(otherFile))(t))
+	must.Do(t, os.WriteFile(certFile, []byte(joined), 0o600))
+	must.Do(t, ask(other))
+	must.Do(t, TrustOwnNode(other, certFile))
+	must.Do(t, ask(other))
+}
+
+func TestFixFirst_OnlyIfRetryCannotHelp(t *testing.T) {
+	for err, lasting := range map[error]bool{
+		&Rejection{Status: 401}: true, &Rejection{Status: 403}: true, &Rejection{Status: 409}: false, &Rejection{Status: 503}: false,
+		oneLine([]error{&Rejection{Status: 401}, &Rejection{Status: 503}}):   false,
+		&tls.CertificateVerificationError{Err: x509.UnknownAuthorityError{}}: true,
+		&net.DNSError{IsNotFound: true}:                                      true, &net.DNSError{IsTimeout: true}: false, errors.New("connection reset"): false,
+	} {
+		if got := FixFirst(err, "retry"); (got != "retry") != lasting {
+			t.Errorf("%v: %s", err, got)
+		}
 	}
 }

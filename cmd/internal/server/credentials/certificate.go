@@ -6,6 +6,9 @@ import (
 	"crypto/tls"
 	"fmt"
 	"log/slog"
+	"net"
+	"os"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,7 +23,11 @@ const certificateInterval = time.Minute
 type certificate struct {
 	certFile, keyFile string
 	current           atomic.Pointer[tls.Certificate]
+	reading           sync.Mutex  // keeps an older read from replacing a newer one
 	failing           atomic.Bool // the files could not be used when they were read last
+
+	looking sync.Mutex // held while a handshake looks at the files
+	seen    string     // the result of stamp at that time
 }
 
 func openCertificate(certFile, keyFile string) (*certificate, error) {
@@ -29,6 +36,8 @@ func openCertificate(certFile, keyFile string) (*certificate, error) {
 }
 
 func (c *certificate) reload() error {
+	c.reading.Lock()
+	defer c.reading.Unlock()
 	pair, err := pemfile.LoadKeyPair(c.certFile, c.keyFile)
 	c.failing.Store(err != nil)
 	if err != nil {
@@ -38,8 +47,34 @@ func (c *certificate) reload() error {
 	return nil
 }
 
-func (c *certificate) Get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-	return c.current.Load(), nil
+// renewIfChanged picks up a renewed certificate before a handshake, because the commands on this machine trust only the one in the
+// file. Other clients don't wait for each other, so a file system that hangs can't block them all.
+func (c *certificate) renewIfChanged(conn net.Conn, log *slog.Logger) {
+	if isFromThisMachine(conn) {
+		c.looking.Lock()
+	} else if !c.looking.TryLock() {
+		return
+	}
+	defer c.looking.Unlock()
+	if now := stamp(c.certFile) + stamp(c.keyFile); now != c.seen {
+		c.seen = now
+		c.renew(log)
+	}
+}
+
+func isFromThisMachine(conn net.Conn) bool {
+	from, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
+	to, _, _ := net.SplitHostPort(conn.LocalAddr().String())
+	return from == to
+}
+
+// stamp returns a text that changes when the file does.
+func stamp(path string) string {
+	info, err := os.Stat(path)
+	if err != nil {
+		return "missing;"
+	}
+	return fmt.Sprintf("%d %d;", info.ModTime().UnixNano(), info.Size())
 }
 
 // follow reads the files again every minute, because certbot and cert-manager replace them without telling the node.

@@ -3,7 +3,9 @@ package credentials
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"log/slog"
+	"net"
 	"os"
 	"testing"
 	"testing/synctest"
@@ -35,4 +37,26 @@ func TestCertificate_RenewalWaitsForKey(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestCertificate_HandshakeShowsRenewalAtOnce(t *testing.T) {
+	certFile, keyFile := testkit.Certificate(t)
+	newCert, newKey := testkit.Certificate(t)
+	c := &Credentials{certificate: must.Get(openCertificate(certFile, keyFile))(t), log: slog.New(slog.DiscardHandler)}
+	conn, _ := net.Pipe()
+	defer conn.Close()
+	shown := func() []byte {
+		return must.Get(c.TLS().GetCertificate(&tls.ClientHelloInfo{Conn: conn}))(t).Certificate[0]
+	}
+	old := shown()
+	for _, step := range []struct {
+		from, to string
+		renewed  bool
+	}{{newCert, certFile, false}, {newKey, keyFile, true}} {
+		must.Do(t, os.Rename(step.from, step.to))
+		must.Do(t, os.Chtimes(step.to, time.Time{}, time.Unix(1, 0))) // file times are coarse
+		if bytes.Equal(shown(), old) == step.renewed {
+			t.Errorf("after %s was replaced, renewed: %v", step.to, !step.renewed)
+		}
+	}
 }

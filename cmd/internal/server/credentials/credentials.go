@@ -83,7 +83,10 @@ func (c *Credentials) TLS() *tls.Config {
 	if c.certificate == nil {
 		return nil
 	}
-	return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: c.certificate.Get}
+	return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+		c.certificate.renewIfChanged(hello.Conn, c.log)
+		return c.certificate.current.Load(), nil
+	}}
 }
 
 // CertificateExpiry returns when the certificate expires. It is zero without --tls-cert.
