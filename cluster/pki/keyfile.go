@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 
 	"github.com/holdfastdb/holdfast/storage/textfile"
@@ -50,8 +51,13 @@ func ParseKeyFile(path string) ([]Key, error) {
 	return keys, nil
 }
 
+var hexKey = regexp.MustCompile(`[[:xdigit:]]{64}`)
+
 // ParseKeys parses the text of a key file. Errors contain the line number.
 func ParseKeys(text string) ([]Key, error) {
+	if err := textfile.OnlyInComment([]byte(text), hexKey); err != nil {
+		return nil, err
+	}
 	var keys []Key
 	number := 0
 	for line := range strings.Lines(text) {

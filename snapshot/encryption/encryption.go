@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"filippo.io/age"
@@ -50,6 +51,9 @@ func ParseRecipients(entries []string) (all Recipients, err error) {
 		}
 		//lint:ignore SA1019 Operators already have X25519 keys.
 		keys, err := age.ParseRecipients(bytes.NewReader(textfile.BareKeys(text)))
+		if hidden := textfile.OnlyInComment(text, publicKey); hidden != nil {
+			err = hidden
+		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", entry, err)
 		}
@@ -100,13 +104,51 @@ func ReadIdentities(paths []string) (all Identities, err error) {
 		if snapshot.IsEncrypted(text) {
 			return nil, fmt.Errorf("%s is encrypted itself: pass it on with age -d %[1]s | holdfast … --identity -", path)
 		}
-		keys, err := age.ParseIdentities(bytes.NewReader(textfile.BareKeys(text)))
+		keys, err := findIdentities(string(text))
 		if err != nil {
-			return nil, fmt.Errorf("%s has no age private key (%s…): %w", path, privatePrefix, err)
+			return nil, fmt.Errorf("%s %w", path, err)
 		}
 		all = append(all, keys...)
 	}
 	return all, nil
+}
+
+var (
+	publicKey  = regexp.MustCompile(`age1[0-9a-z]{58}`)
+	privateKey = regexp.MustCompile(privatePrefix + `(PQ-)?[0-9A-Z]*`)
+)
+
+// findIdentities returns the private keys in a text, whatever surrounds them, such as a note from a password manager. A key has a
+// checksum, so other text can't be mistaken for one. Errors never contain any of the text.
+func findIdentities(text string) (all Identities, err error) {
+	text = strings.ToUpper(text)
+	damaged := 0
+	for i, line := range strings.Split(text, "\n") {
+		for _, found := range privateKey.FindAllString(line, -1) {
+			keys, err := age.ParseIdentities(strings.NewReader(found))
+			all = append(all, keys...)
+			isComment := strings.HasPrefix(strings.TrimSpace(line), "#")
+			if err != nil && !isComment && found != privatePrefix {
+				return nil, damagedKey(i + 1)
+			}
+			if err != nil {
+				damaged = i + 1
+			}
+		}
+	}
+	switch {
+	case len(all) > 0:
+		return all, nil
+	case damaged > 0:
+		return nil, damagedKey(damaged)
+	case strings.Contains(text, "AGE-PLUGIN-"), strings.Contains(text, "PRIVATE KEY-----"):
+		return nil, errors.New("has an SSH, TLS, or plugin key, which isn't supported: use the file from age-keygen")
+	}
+	return nil, fmt.Errorf("has no age private key (%s…)", privatePrefix)
+}
+
+func damagedKey(line int) error {
+	return fmt.Errorf("has an incomplete or mistyped private key in line %d: copy the whole key, on one line", line)
 }
 
 // The errors of an archive that can't be opened for lack of its key.

@@ -65,10 +65,27 @@ func TestKeys_MistakesAreExplainedWithoutShowingTheSecret(t *testing.T) {
 		{recipients(key.Recipient().String()[:40]), "age1"},
 		{identities(key.String()), "the path of a file"},
 		{identities(write(t, key.Recipient().String())), "has no age private key"},
+		{identities(write(t, "My key:\n"+key.String()[:50]+"\n"+key.String()[50:])), "private key in line 2"},
+		{identities(write(t, "AGE-PLUGIN-YUBIKEY-1ABC")), "isn't supported"},
+		{recipients(write(t, "# public key: "+key.Recipient().String())), "line 1: the key is in a comment"},
 		{identities(write(t, "age-encryption.org/v1\n")), "--identity -"},
 	} {
 		if c.err == nil || !strings.Contains(c.err.Error(), c.want) || strings.Contains(c.err.Error(), key.String()) {
 			t.Errorf("error %v, want %q", c.err, c.want)
+		}
+	}
+}
+
+func TestReadIdentities_FindsKeyInOtherText(t *testing.T) {
+	key := must.Get(age.GenerateX25519Identity())(t).String()
+	for _, text := range []string{
+		"Backup key (don't lose it)\nKEY\nThanks, Ada", "The key is KEY.", `{"key": "# created today\nKEY\n"}`, "```\nKEY\n```",
+		"# created: today # public key: age1x KEY", "It begins with AGE-SECRET-KEY-:\nKEY.", "> " + strings.ToLower(key),
+	} {
+		text = strings.NewReplacer("SECRET-KEY", "SECRET-KEY", "KEY", key).Replace(text)
+		keys, err := ReadIdentities([]string{write(t, text)})
+		if err != nil || len(keys) != 1 || keys[0].(*age.X25519Identity).String() != key {
+			t.Errorf("%q: %d keys, %v", text, len(keys), err)
 		}
 	}
 }

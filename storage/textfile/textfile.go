@@ -78,3 +78,18 @@ func BareKeys(text []byte) []byte {
 	}
 	return bytes.Join(lines, []byte("\n"))
 }
+
+// OnlyInComment returns an error that names the line if a text has nothing but comments, and one of them contains a key. Such a key
+// isn't used, because somebody may have disabled it on purpose.
+func OnlyInComment(text []byte, key *regexp.Regexp) (err error) {
+	for i, line := range bytes.Split(text, []byte("\n")) {
+		line = bytes.TrimSpace(line)
+		if len(line) > 0 && line[0] != '#' {
+			return nil
+		}
+		if key.Match(line) {
+			err = fmt.Errorf("line %d: the key is in a comment: to use it, put it on a line of its own, without #", i+1)
+		}
+	}
+	return err
+}
