@@ -66,7 +66,7 @@ func (p *program) heal(h *datadir.Healing) (err error) {
 		return nil
 	}
 	if err := h.Do(reason); err != nil {
-		return fmt.Errorf("%w: run the same command again", err)
+		return fmt.Errorf("%w; fix that, and then run the same command to continue", err)
 	}
 	if h.Keep {
 		fmt.Fprintf(p.stdout, "the old files stay in a folder damaged-TIME in %s\n", h.Dir)

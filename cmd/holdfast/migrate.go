@@ -49,7 +49,7 @@ func (p *program) migrateRedisVerb() *cobra.Command {
 			case ctx.Err() != nil:
 				return errors.New("interrupted: " + r.Remedy())
 			case err != nil:
-				return fmt.Errorf("%w; %s", err, r.Remedy())
+				return r.Explain(err)
 			case len(result.Refused) > 0:
 				return errors.New("some strings or hashes were rejected: see the list above")
 			case r.Strict && len(result.Warnings()) > 0:

@@ -46,7 +46,7 @@ func (p *program) recoverNode(dir, confirm string) error {
 			return err
 		}
 		if words.Cluster, err = r.Recover(); err != nil {
-			return fmt.Errorf("recover: %w; run the same command again", err)
+			return fmt.Errorf("recover: %w; fix that, and then run the same command to continue", err)
 		}
 		return nil
 	})

@@ -38,7 +38,7 @@ func (d *Doctor) ExamineSite(ctx context.Context) []health.Finding {
 	plain := s.visit(ctx, s.path, "", "")
 	switch {
 	case plain.err != nil:
-		return []health.Finding{health.Failure("site", "check the address, and that this machine can reach it", "%v", plain.err)}
+		return []health.Finding{plain.failure()}
 	case plain.status >= http.StatusInternalServerError:
 		return []health.Finding{health.Failure("site", "read the logs of the proxy and the nodes", "%s%s responds with %d", s.origin, s.path, plain.status)}
 	case plain.demandsLogin():
@@ -99,7 +99,13 @@ func (s site) visit(ctx context.Context, path, header, value string) visit {
 	return visit{status: response.StatusCode, location: response.Header.Get("Location"), content: fmt.Sprint(response.Header) + string(body)}
 }
 
-func (v visit) failure() health.Finding { return health.Failure("site", "try again", "%v", v.err) }
+func (v visit) failure() health.Finding {
+	remedy := "check the address, and that this machine can reach it"
+	if remote.NeedsChange(v.err) {
+		remedy = "check the URL and the site's certificate; for a private CA, set SSL_CERT_FILE"
+	}
+	return health.Failure("site", remedy, "%v", v.err)
+}
 
 // login checks that the proxy passes the login's path to the nodes, and that they redirect to a provider.
 func (s site) login(ctx context.Context, path string) health.Finding {

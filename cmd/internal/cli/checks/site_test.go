@@ -82,3 +82,12 @@ func TestDoctorURL_RejectsOtherAddresses(t *testing.T) {
 		}
 	}
 }
+
+func TestDoctorURL_AdvisesNoRetryForUntrustedCertificate(t *testing.T) {
+	proxy := httptest.NewTLSServer(faultyProxy(""))
+	defer proxy.Close()
+	said := fmt.Sprint((&Doctor{URL: proxy.URL + "/admin"}).ExamineSite(t.Context()))
+	if !strings.Contains(said, "SSL_CERT_FILE") || strings.Contains(said, "again") {
+		t.Error(said)
+	}
+}

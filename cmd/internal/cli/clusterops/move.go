@@ -86,7 +86,8 @@ func move(ctx context.Context, c output.Console, o *MoveOptions, zone string) (d
 		}
 		// A step may take effect although it has failed, such as a transfer to a distant node. The next plan will tell.
 		if failures++; failures == moveTries || !lifecycle.Pause(ctx, time.Second) {
-			return done, left, fmt.Errorf("%s: %w; the cluster keeps working; run the same command to continue", output.Printable(steps[0].Will), err)
+			return done, left, fmt.Errorf("%s: %w; the cluster keeps working; %s", output.Printable(steps[0].Will), err,
+				remote.FixFirst(err, "run the same command to continue"))
 		}
 	}
 }

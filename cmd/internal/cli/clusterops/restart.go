@@ -82,7 +82,8 @@ func (r *rollingRestart) run(ctx context.Context, nodes []string) error {
 	for len(r.left) > 0 {
 		node, err := r.next(ctx)
 		if err != nil {
-			return r.report(fmt.Errorf("stopped at %s: %w; to continue, run the same command for %s", output.Printable(node), err, r.rest()))
+			return r.report(fmt.Errorf("stopped at %s: %w; to continue, %s for %s", output.Printable(node), err,
+				remote.FixFirst(err, "run the same command"), r.rest()))
 		}
 		r.left = slices.DeleteFunc(r.left, func(id string) bool { return id == node })
 		r.restarted = append(r.restarted, node)

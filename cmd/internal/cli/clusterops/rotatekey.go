@@ -70,7 +70,7 @@ func (k *keyRotation) run(ctx context.Context) error {
 	var err error
 	for _, s := range keySteps {
 		if err = k.make(ctx, s.step, s.result); err != nil {
-			again := "run this again"
+			again := remote.FixFirst(err, "run this again")
 			// Suggest --resume only if a node has responded. Otherwise perhaps no node has the new key, and there is no
 			// rotation to resume.
 			if k.done.Key != "" {

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"io"
 	"net/url"
+	"slices"
 	"strings"
 
+	"github.com/holdfastdb/holdfast/api/resp"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
@@ -87,6 +89,28 @@ func (r *Redis) Remedy() string {
 		return "Redis may have only some of the keys, so keep the application stopped, and copy again. First, " + r.howToMakeRoom()
 	}
 	return "run the same command again to copy the rest"
+}
+
+// Explain adds the Remedy to an error of Run, unless the same command would only fail in the same way.
+func (r *Redis) Explain(err error) error {
+	switch {
+	case mayPass(err):
+		return fmt.Errorf("%w; %s", err, r.Remedy())
+	case r.ToRedis && !r.DryRun:
+		return fmt.Errorf("%w; fix that before you continue. %s", err, r.Remedy())
+	}
+	return fmt.Errorf("%w; the copy can't finish until that is fixed", err)
+}
+
+// mayPass reports whether the cause of an error can go away by itself.
+func mayPass(err error) bool {
+	if reply, isReply := errors.AsType[resp.Error](err); isReply {
+		code, _, _ := strings.Cut(string(reply), " ")
+		if isLeaderless(string(reply)) || slices.Contains([]string{"BUSY", "TRYAGAIN", "MASTERDOWN"}, code) {
+			return true
+		}
+	}
+	return errors.Is(err, errNoConnection) || errors.Is(err, errConflict)
 }
 
 func copyAll(ctx context.Context, source *redisSource, write func([]redisEntry) error, stderr io.Writer) error {

@@ -358,3 +358,17 @@ func TestMigration_MergesSetsAndWarnsAboutWhatIsMissing(t *testing.T) {
 		t.Errorf("a second run copies %d sets", again.Sets)
 	}
 }
+
+func TestMigration_AdvisesRetryOnlyIfItCanHelp(t *testing.T) {
+	for reply, want := range map[string]string{
+		"NOAUTH Authentication required.": "redis://:PASSWORD@HOST", "NOPERM no": "until that is fixed", "LOADING wait": "again",
+	} {
+		from := miniredis.RunT(t)
+		from.SetError(reply)
+		r := migration(t, from, node(t))
+		_, err := r.Run(t.Context(), io.Discard)
+		if said := r.Explain(err).Error(); !strings.Contains(said, want) || strings.Contains(said, "again") != (want == "again") {
+			t.Errorf("%s: %s", reply, said)
+		}
+	}
+}
