@@ -231,6 +231,8 @@ func TestForwardAuth_ProxyNamesVisitorAndShowsOutage(t *testing.T) {
 				w.WriteHeader(http.StatusUnauthorized)
 			case r.Header.Get("Cookie") == "provider=failed":
 				http.Error(w, "ask an operator", http.StatusFailedDependency)
+			case r.Header.Get("Cookie") == "limit=reached":
+				w.WriteHeader(http.StatusTooManyRequests)
 			case r.Header.Get("Cookie") == "provider=slow":
 				http.Error(w, outagePage, http.StatusGatewayTimeout)
 			default:
@@ -246,6 +248,10 @@ func TestForwardAuth_ProxyNamesVisitorAndShowsOutage(t *testing.T) {
 			return // it shows every failure as 500
 		}
 		v.expect(424, "ask an operator", "GET", "/", "", "Cookie", "provider=failed")
+		if strings.Contains(p.name, "nginx") { // the other proxies show the node's pages
+			v.expect(401, "<a href='/'>", "POST", "/save", "text=draft", "Accept", "text/html")
+			v.expect(429, "Wait a minute", "GET", "/", "", "Cookie", "limit=reached")
+		}
 		for range 20 { // one user's unfinished confirmation takes no node out of service
 			proxyRequest{"POST /", "Cookie: provider=slow|Content-Length: 0", "", "503 504", ""}.check(t, free[0])
 		}
