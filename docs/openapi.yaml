@@ -948,7 +948,8 @@ paths:
                       The number of sessions on all pages, if the node knows it: without `tenant_id` or a
                       filter, and for a user, only if no key is limited to a tenant. It may include sessions that have just expired.
                   item_namespaces: {type: array, items: {type: string}, description: "For a key that names a user: up to 1,000 namespaces in which that user owns unlinked items, which may be a framework's logins. They aren't listed. A limited key sees only its own namespaces."}
-                  foreign_namespaces: {type: array, items: {type: string}, description: "With `tenant_id` or `tenant_has_key`: namespaces that `item_namespaces` omits, because only other tenants' keys have them."}
+                  foreign_namespaces: {type: array, items: {type: string}, description: "With `tenant_id` or `tenant_has_key`: namespaces in which the ID's items, linked or not, are somebody else's. `item_namespaces` omits them."}
+                  doubtful_namespaces: {type: array, items: {type: string}, description: "With `tenant_id` or `tenant_has_key`: those of `item_namespaces` in which the items may be somebody else's."}
                   items_hidden: {const: true, description: "Present whenever a limited key names a user, because that user may own items in other namespaces."}
                   searched_to:
                     type: string
@@ -1119,7 +1120,8 @@ paths:
       summary: Find the people who have a user ID.
       description: |
         Needs a service or support key without a tenant and without `Holdfast-Session`. A person is a user ID in a tenant that has or had
-        a tenant key. All other sessions and events of that ID belong to one more person. To select one of them in a list, a history, or
+        a tenant key. All other sessions and events of that ID belong to one more person. The list also has anybody who is the only possible
+        owner of some items. To select one of them in a list, a history, or
         a logout, send their `tenant_id`, or false as `tenant_has_key`.
       x-codeSamples:
         - lang: Shell
@@ -1261,7 +1263,8 @@ paths:
                   tenants: {type: array, items: {type: string}, description: "If the cluster has tenant keys, and the call covers all tenants: those in which the user had sessions just before."}
                   without_tenant: {const: true, description: "Present with `tenants` if a session had no tenant."}
                   item_namespaces: {type: array, items: {type: string}, description: "For a key that names a user: up to 1,000 namespaces in which that user owns unlinked items, which may be a framework's logins. They aren't deleted. A limited key sees only its own namespaces."}
-                  foreign_namespaces: {type: array, items: {type: string}, description: "With `tenant_id` or `tenant_has_key`: namespaces that `item_namespaces` omits, because only other tenants' keys have them."}
+                  foreign_namespaces: {type: array, items: {type: string}, description: "With `tenant_id` or `tenant_has_key`: namespaces in which the ID's items, linked or not, are somebody else's. `item_namespaces` omits them."}
+                  doubtful_namespaces: {type: array, items: {type: string}, description: "With `tenant_id` or `tenant_has_key`: those of `item_namespaces` in which the items may be somebody else's."}
                   items_hidden: {const: true, description: "Present whenever a limited key names a user, because that user may own items in other namespaces."}
                   applied_on: {type: array, items: {type: string}, description: "With ?wait=all: IDs of the members that have applied the write."}
                   missing: {type: array, items: {type: string}, description: "With ?wait=all: members that are down or reject reads. Without it, this is only present if the call took 14 seconds: these nodes may still accept the sessions, for at most `max_staleness`."}
@@ -2503,13 +2506,17 @@ paths:
       description: |
         Needs an operator key. Logs the user out everywhere, in all tenants, and deletes their events, login history, and
         the items they own in any namespace. Only the time of the logout stays. If `done` is false, repeat the request.
-        `tenant_id` and `namespaces` limit the erasure.
+        `tenant_id`, `tenant_has_key`, and `namespaces` limit the erasure.
 
-        If the ID occurs both in a tenant that has or had its own key and elsewhere, it may be several people. The request then fails with
-        409 `change_refused`, unless it has `tenant_id` or `all_tenants`.
+        With tenant keys, the request fails with 409 `change_refused`, before any change, if it would have to guess:
+
+        - The ID may be several people. Send `tenant_id`, `tenant_has_key`, or `all_tenants`. A dry run returns `separate_tenants` instead.
+        - The keys don't tell whose some items are, or a node doesn't report its keys file. Send `namespaces`, or `["none"]` to keep all items.
+          Naming a namespace also deletes the items of anybody else with the ID there.
+        - `namespaces` names one that only other apps' keys have. Remove it.
 
         To erase up to 100 users at once, send `user_ids`. The response then has `users`, with one result for each, in the same order. A user whose
-        ID is invalid or may be several people is skipped, and gets `code` and `detail` instead. Each user has an entry in the audit trail.
+        ID is invalid or would get 409 is skipped, and gets `code` and `detail` instead. Each user has an entry in the audit trail.
       x-codeSamples:
         - lang: Shell
           source: |
@@ -2530,8 +2537,9 @@ paths:
                 user_ids: {type: array, minItems: 1, maxItems: 100, uniqueItems: true, items: {type: string}, description: "Several users, instead of `user_id` and `owners`."}
                 owners: {type: [array, "null"], maxItems: 16, items: {type: string}, description: The person's other IDs as an owner of items.}
                 tenant_id: {type: string, minLength: 1, maxLength: 256, description: "Only the sessions and events of this tenant. Earlier login JWTs then keep working."}
-                namespaces: {type: array, minItems: 1, items: {type: string}, description: "Only the items in these namespaces. With `tenant_id`, the default is those that only this tenant's keys have."}
-                all_tenants: {type: boolean, description: "Without `tenant_id`: erase the ID even if it may be several people."}
+                tenant_has_key: {const: false, description: "Only the sessions and events outside the tenants that have or had a key."}
+                namespaces: {type: array, minItems: 1, items: {type: string}, description: "Only the items in these namespaces. For one person, the default is those whose items are surely theirs."}
+                all_tenants: {type: boolean, description: "Without `tenant_id` and `tenant_has_key`: erase the ID even if it may be several people."}
       responses:
         "200":
           description: What this request has deleted, or would delete.
@@ -2554,7 +2562,9 @@ paths:
                   tenants: {type: array, items: {type: string}, description: The tenants of these sessions and events.}
                   without_tenant: {type: boolean, description: True if some of them have no tenant.}
                   namespaces: {type: array, items: {type: string}, description: The namespaces of these items.}
-                  untouched_namespaces: {type: array, items: {type: string}, description: Namespaces outside the limits in which the same owners have items.}
+                  untouched_namespaces: {type: array, items: {type: string}, description: "Namespaces outside the limits in which the same owners have items that aren't linked to the ID's sessions."}
+                  doubtful_namespaces: {type: array, items: {type: string}, description: "Those of `untouched_namespaces` in which the items may be somebody else's."}
+                  foreign_namespaces: {type: array, items: {type: string}, description: "Those of `untouched_namespaces` in which the items are somebody else's."}
                   separate_tenants: {type: array, items: {type: string}, description: "Only in a dry run, if the ID may be several people: the tenants with their own keys in which it occurs."}
                   done: {type: boolean}
                   missing: {type: array, items: {type: string}, description: "Only after 14 seconds: nodes that may still accept the sessions, for at most `max_staleness`."}

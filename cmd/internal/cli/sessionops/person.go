@@ -137,12 +137,23 @@ func findPerson(ctx context.Context, r *remote.Remote, c output.Console, filter 
 	}
 	if len(people) > 1 {
 		writePeople(c.Err, people)
-		limit := tenantFlag(tenant) + `" with the user ID`
-		if tenant == "" && (people[0].hasKey != nil || people[0].UserID == people[1].UserID) {
-			limit = ` --tenant-id TENANT" with the user ID and the tenant` + everyTenant
+		if people[0].hasKey == nil && tenant == "" && people[0].UserID == people[1].UserID {
+			return nil, doubt(`%s matches %d people: pick the right one, and run "holdfast sessions revoke-user USER `+
+				`--tenant-id TENANT" with the user ID and the tenant%s`, wanted, len(people), everyTenant)
 		}
-		return nil, doubt(`%s matches %d people: pick the right one, and run "holdfast sessions revoke-user USER%s`,
-			wanted, len(people), limit)
+		if people[0].hasKey == nil {
+			return nil, doubt(`%s matches %d people: pick the right one, and run "holdfast sessions revoke-user USER%s" `+
+				`with the user ID`, wanted, len(people), tenantFlag(tenant))
+		}
+		var commands string
+		for _, p := range people {
+			who := p.target()
+			if tenant != "" {
+				who = target{User: p.UserID, Tenant: tenant}
+			}
+			commands += who.command("revoke-user", "")
+		}
+		return nil, doubt("%s matches %d people: run the command for the right one:%s", wanted, len(people), commands)
 	}
 
 	// The search has found only the sessions that have the address or the name.
@@ -159,6 +170,8 @@ func findPerson(ctx context.Context, r *remote.Remote, c output.Console, filter 
 	switch {
 	case tenant != "":
 		match.hasKey = new(true) // limits the logout to that tenant, whether it has a key or not
+	case match.hasKey == nil && slices.ContainsFunc(namesakes, func(p *person) bool { return p.hasKey != nil }):
+		match.hasKey = new(false) // the only tenant key has left the keys file, so the node has marked only its sessions
 	case match.hasKey == nil && isShared:
 		writePeople(c.Err, namesakes)
 		return nil, doubt("the user ID that %s matches also has sessions in another tenant, where it may be somebody else: "+
