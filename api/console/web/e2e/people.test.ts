@@ -1,5 +1,4 @@
 // Two apps with tenant keys, and one without, use the same user IDs for different people.
-import type { Route } from 'playwright-core'
 import { beforeAll, expect, test } from 'vitest'
 import { acceptedBy, arrive, ask, cluster, firefox, first, inChromium, useNodes } from './nodes'
 
@@ -87,6 +86,11 @@ inChromium('people who share a user ID', () => {
     await staff.open('/sessions?user=7&tenant=lists')
     await staff.page.getByText('1 live session').waitFor()
     expect(await staff.page.getByText('items in').count()).toBe(0)
+
+    // The first app's key has no limit, so the items in shop may be max's or zoe's.
+    await staff.open('/sessions?user=7&tenant=')
+    await staff.page.getByText('revoke-user USER --no-tenant-key --namespaces').waitFor()
+    await staff.page.getByText('The items in shop may be somebody else’s').waitFor()
     await staff.leave()
   })
 
@@ -102,51 +106,15 @@ inChromium('people who share a user ID', () => {
     await staff.leave()
   })
 
-  /** Responds as a node of release 0.19.0 does. */
-  async function asOlderNode(route: Route) {
-    const url = new URL(route.request().url())
-    const [member] = /"tenant_\w+"/.exec(route.request().postData() ?? '') ?? []
-    if (member) return route.fulfill({ status: 400, json: { code: 'invalid_request', detail: `unknown member ${member}` } })
-    if (url.pathname === '/api/people/') return route.fulfill({ status: 404, json: { code: 'not_found' } })
-    if (route.request().method() !== 'GET') return route.continue()
-    url.searchParams.delete('tenant_has_key')
-    if (url.pathname === '/api/history/') url.searchParams.delete('tenant_id')
-    const json = await ask<object>(first, url.pathname + url.search, { key: keys.support })
-    return route.fulfill({ body: JSON.stringify(json, (name, value: unknown) => (['tenant_has_key', 'keyed_tenants'].includes(name) ? undefined : value)) })
-  }
-
-  test('an older node never makes one person of two', async () => {
+  test('a page from before the first tenant key logs nobody out', async () => {
     const logins = await logInThree('8')
-    await ask(first, '/api/sessions/create/', { key: keys.shop, body: { user_id: '9', name: 'lou' } })
     const staff = await arrive('/sessions', { key: keys.support })
     const { page } = staff
-    const dialog = page.getByRole('dialog')
-    await staff.routeForNow('**/api/**', asOlderNode)
-    await staff.open('/sessions?q=8')
-    await expect.poll(async () => (await page.getByRole('rowheader').getByRole('link').allInnerTexts()).sort()).toEqual(['dee', 'max', 'zoe'])
-    for (const query of ['user=8', 'user=8&tenant=', 'user=8&tenant=lists']) {
-      await staff.open(`/sessions?${query}`)
-      await page.getByText('Finish the upgrade.').first().waitFor()
-      expect(await page.getByRole('main').innerText()).not.toMatch(/zoe|Logged in$/m)
-    }
+    await page.route('**/api/sessions/by-id/**', (route) => route.fulfill({ json: { session: logins.max.session } }))
+    await staff.open(`/sessions/${logins.max.session.id}`)
     await staff.press('Log out everywhere')
-    await dialog.getByRole('button', { name: 'Log out everywhere' }).click()
-    await dialog.getByText('Finish the upgrade.').waitFor()
-    await staff.open(`/sessions/${logins.dee.session.id}`)
-    await staff.press('Log out all others')
-    await dialog.getByText('Finish the upgrade.').waitFor()
-    await staff.press('Close')
-    await page.unroute('**/api/**') // the page is from an older node, and the dialog asks a newer one
-    await staff.press('Log out everywhere')
-    await dialog.getByText('Several people have this user ID.').waitFor()
+    await page.getByRole('dialog').getByText('Several people have this user ID.').waitFor()
     expect(await live(logins)).toEqual(['dee', 'zoe', 'max'])
-
-    // An ID that only one tenant uses needs no newer node.
-    await page.route('**/api/**', asOlderNode)
-    await staff.open('/sessions?user=9')
-    await staff.press('Log out everywhere')
-    await dialog.getByRole('button', { name: 'Log out everywhere' }).click()
-    await staff.told('Ended 1 session of lou (9, tenant shop).')
-    await staff.leave(/status of 40[04]/)
+    await staff.leave()
   })
 })

@@ -14,7 +14,7 @@ export interface Device {
 /** What a session, an event, or an entry in the list of people says about its person. */
 export interface Profile {
   tenant_id?: string | null
-  /** Absent in a cluster without tenant keys, and from a node of release 0.19.0. */
+  /** Absent in a cluster without tenant keys. */
   tenant_has_key?: boolean
   email?: string | null
   name?: string
@@ -57,8 +57,10 @@ export interface SessionPage extends ListPage {
   searched_to?: string
   /** The fraction of all sessions that a search has read for this page. It is 0 or absent if unknown. */
   searched_share?: number
-  /** Where the user owns items, which may be the logins of a framework. */
+  /** Where the user ID owns items, which may be a framework's logins. It omits those that are surely a namesake's. */
   item_namespaces?: string[]
+  /** Those of them in which the items may be a namesake's. */
+  doubtful_namespaces?: string[]
 }
 
 export interface UserPage extends ListPage {
@@ -122,19 +124,8 @@ export const profileOf = ({ tenant }: Partial<Person>): Profile => (tenant === u
 
 const selector = ({ user, tenant }: Partial<Person>) => ({ user_id: user, tenant_id: tenant, tenant_has_key: tenant === '' ? 'false' : undefined })
 
-/** Pages retry after this problem, and a load balancer may then pick another node. */
-const olderNode = () => new Problem('upgrade_pending', 503, 'This node runs an older release, which can’t tell apart people with the same user ID. Finish the upgrade.')
-
-/** A node of release 0.19.0 ignores most selectors, and responds with everybody who has the ID. */
-function rejectOthers({ user, tenant }: Partial<Person>, rows: Profile[]): void {
-  if (user !== undefined && tenant !== undefined && rows.some((row) => row.tenant_id !== tenant && tenantOf(row) !== tenant)) throw olderNode()
-}
-
-export async function listSessions({ user, tenant, ...filter }: Selection, options: PageOptions, signal?: AbortSignal): Promise<SessionPage> {
-  const page = await call<SessionPage>('GET', '/api/sessions/', { query: { ...selector({ user, tenant }), ...filter, ...options, consistency: consistency() }, signal })
-  rejectOthers({ user, tenant }, page.sessions)
-  return page
-}
+export const listSessions = ({ user, tenant, ...filter }: Selection, options: PageOptions, signal?: AbortSignal): Promise<SessionPage> =>
+  call('GET', '/api/sessions/', { query: { ...selector({ user, tenant }), ...filter, ...options, consistency: consistency() }, signal })
 
 /** Finds live sessions by a part of the user's ID, email address, or name. A node reads at most 20,000 sessions for one page. */
 export const searchSessions = (search: string, cursor: string | undefined, signal?: AbortSignal): Promise<SessionPage> =>
@@ -167,7 +158,6 @@ export async function findAlike(kind: 'user' | 'tenant', id: string, signal?: Ab
 export async function readHistory(person: Person, session: string | undefined, options: PageOptions, signal?: AbortSignal): Promise<HistoryPage> {
   const page = await call<HistoryPage & { keyed_tenants?: string[] }>('GET', '/api/history/', { query: { ...selector(person), session_id: session, ...options, consistency: consistency() }, signal })
   for (const event of page.events) event.tenant_has_key = page.keyed_tenants?.includes(event.tenant_id ?? '')
-  rejectOthers(person, page.events)
   if (page.events.length > 0 || !page.next) return page
   return readHistory(person, session, { ...options, cursor: page.next }, signal)
 }
@@ -175,9 +165,9 @@ export async function readHistory(person: Person, session: string | undefined, o
 /** An entry in the list of people, with the number of their live sessions. */
 export type Listed = Profile & { sessions?: number }
 
-/** Lists who has sessions or a history under an ID: nobody in a cluster without tenant keys, and undefined on an older node. */
-export const listPeople = async (user: string, signal?: AbortSignal) =>
-  (await unlessUnknown(call<{ people: Listed[] }>('GET', '/api/people/', { query: { user_id: user, consistency: consistency() }, signal })))?.people
+/** Lists who has sessions, a history, or surely items under an ID: nobody in a cluster without tenant keys. */
+export const listPeople = async (user: string, signal?: AbortSignal): Promise<Listed[]> =>
+  (await call<{ people: Listed[] }>('GET', '/api/people/', { query: { user_id: user, consistency: consistency() }, signal })).people
 
 /**
  * Finds whom an address means, whose tenant may be missing or have no key. The result is never empty, and has several
@@ -185,29 +175,15 @@ export const listPeople = async (user: string, signal?: AbortSignal) =>
  */
 export async function findPeople({ user, tenant }: Person, signal?: AbortSignal): Promise<Listed[]> {
   const people = await listPeople(user, signal)
-  if (!people) {
-    // An older node doesn't say which tenants have keys. An ID that only one tenant uses is one person either way.
-    const { rows, complete } = await sample({ user }, signal)
-    if (complete && new Set([tenant ?? [], ...rows.map(tenantOf)].flat()).size <= 1) return [{}]
-    if (tenant === undefined) throw olderNode()
-    return [profileOf({ tenant })]
-  }
   if (tenant === undefined) return people.length > 0 ? people : [{}]
   const listed = people.find((person) => tenantOf(person) === tenant)
   if (listed) return [listed]
   if (tenant === '') return [people.length > 0 ? profileOf({ tenant }) : {}]
   // Either the tenant has no key, or nothing is known about its user. Only in the first case is there a row.
-  const [row] = (await sample({ user, tenant }, signal)).rows
+  const row = (await listSessions({ user, tenant }, { limit: 1 }, signal)).sessions[0]
+    ?? (await readHistory({ user, tenant }, undefined, { limit: 1 }, signal)).events[0]
   if (!row || row.tenant_has_key) return [profileOf({ tenant })]
-  if (people.length === 0) return [{}]
-  if (!isMarked(row)) throw olderNode()
-  return [profileOf({ tenant: '' })]
-}
-
-/** Reads the newest sessions and events of a person. */
-async function sample(person: Person, signal?: AbortSignal): Promise<{ rows: Profile[]; complete: boolean }> {
-  const [live, past] = await Promise.all([listSessions(person, { limit: 200 }, signal), readHistory(person, undefined, { limit: 200 }, signal)])
-  return { rows: [...live.sessions, ...past.events], complete: !live.next && !past.next }
+  return [people.length > 0 ? profileOf({ tenant: '' }) : {}]
 }
 
 /** What an id belongs to: a live session, an ended one of a user, or a user or a tenant. */
@@ -269,16 +245,9 @@ export interface Ended {
 }
 
 /** Ends all sessions of a person, or all except for one. The response can take 14 seconds, if a node has just failed. */
-export async function endSessionsOf({ user, tenant }: Person, keepID?: string): Promise<Ended> {
-  // A node of release 0.19.0 rejects a selector in the body. It would ignore one in the query, and log everybody out.
+export function endSessionsOf({ user, tenant }: Person, keepID?: string): Promise<Ended> {
   const body = { user_id: user, keep_id: keepID, ...(tenant === '' ? { tenant_has_key: false } : { tenant_id: tenant }) }
-  try {
-    return await change(call<Ended>('POST', '/api/sessions/invalidate-all/', { body, timeoutMS: 20_000 }))
-  } catch (cause) {
-    if (!(cause instanceof Problem) || tenant === undefined) throw cause
-    if (cause.code === 'upgrade_pending') cause.message += ' For that, run holdfast sessions revoke-user USER.'
-    throw cause.status === 400 && /unknown.*tenant_/i.test(cause.message) ? olderNode() : cause
-  }
+  return change(call<Ended>('POST', '/api/sessions/invalidate-all/', { body, timeoutMS: 20_000 }))
 }
 
 /** Which sessions "log everyone out" ends. Times are in RFC 3339 format. */

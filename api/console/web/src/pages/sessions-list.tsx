@@ -91,7 +91,7 @@ export function SessionList({ of, refreshed }: SessionListProps) {
                 {sessions.length > 0 && <Tools of={of} sessions={sessions} selected={selected} choose={setChosen} order={isLong ? order : undefined} setOrder={setOrder} changed={changed} />}
               </div>
               {sessions.length > 0 && <SessionTable caption={`Sessions of ${title}`} withUsers={user === undefined} sessions={sessions} chosen={chosen} choose={choose} changed={changed} />}
-              {data[0]?.item_namespaces ? <OwnedItems tenant={tenant} namespaces={data[0].item_namespaces} /> : sessions.length === 0 && !pages.more && <Nothing of={of} />}
+              {data[0]?.item_namespaces ? <OwnedItems tenant={tenant} namespaces={data[0].item_namespaces} doubtful={data[0].doubtful_namespaces} /> : sessions.length === 0 && !pages.more && <Nothing of={of} />}
               {pages.more && (data.at(-1)?.searched_to
                 ? <Button onClick={() => setWanted(searching ? 0 : sessions.length + pageLimit)}>{searching ? 'Stop the search' : 'Search further back'}</Button>
                 : <MoreButton onClick={pages.more}>Show older sessions</MoreButton>)}
@@ -155,14 +155,14 @@ export function Progress({ of: pages, found }: { of: SessionPage[]; found: strin
 }
 
 /** Frameworks such as express-session keep logins in items, which this page can neither list nor end. */
-function OwnedItems({ tenant, namespaces }: { tenant?: string; namespaces: string[] }) {
+function OwnedItems({ tenant, namespaces, doubtful }: { tenant?: string; namespaces: string[]; doubtful?: string[] }) {
+  const person = tenant === undefined ? '' : tenant === '' ? ' --no-tenant-key' : ' --tenant-id TENANT'
   return (
     <Empty title="This user may have logins that aren’t listed here.">
       <p>{tenant === undefined ? 'They own' : 'Their user ID owns'} items in {namespaces.join(', ')}. If an app keeps its logins there, “Log out everywhere” doesn’t end them.</p>
-      {tenant !== undefined && <p>Items have no tenant, so in a namespace that another app uses, they may be somebody else’s.</p>}
-      {tenant === '' // with only this person's ID, the command would log out the others, too
-        ? <p>An operator can delete them with <code>DELETE /api/items/NAMESPACE/?owner=USER</code>.</p>
-        : <p>An operator can run <code>holdfast sessions revoke-user USER{tenant && ' --tenant-id TENANT'} --namespaces NAMESPACE</code>.</p>}
+      {doubtful && <p><strong>The items in {doubtful.join(', ')} may be somebody else’s, who has the same ID in another app.</strong></p>}
+      {tenant !== undefined && <p>Items have no tenant, so name only the namespaces of this person’s app.</p>}
+      <p>An operator can run <code>holdfast sessions revoke-user USER{person} --namespaces NAMESPACE</code>.</p>
     </Empty>
   )
 }

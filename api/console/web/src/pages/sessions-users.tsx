@@ -9,7 +9,7 @@ import { Section } from '../ui/page'
 import { Table } from '../ui/table'
 import { Ago } from '../ui/time'
 import {
-  findPeople, listPeople, listSessions, listTenants, listUsers, personOf, profileOf, searchSessions, tenantOf, type Listed, type Profile,
+  findPeople, listPeople, listSessions, listTenants, listUsers, personOf, searchSessions, tenantOf, type Listed, type Profile,
 } from './sessions-api'
 import { Meant, Progress, SessionList } from './sessions-list'
 import { legible } from './sessions-login'
@@ -67,7 +67,7 @@ export function UserPage({ of }: { of: Selection & Person }) {
 /** Looks a text up in the indexes of IDs, which cover all users and tenants however many there are. */
 async function lookUp(text: string, signal: AbortSignal) {
   const id = bareID(text) || text
-  const [own, whole, begun, tenants, people = []] = await Promise.all([
+  const [own, whole, begun, tenants, people] = await Promise.all([
     listSessions({ user: text }, { limit: 20 }, signal), listUsers(id, { whole: true, limit: 20 }, signal), listUsers(id, { limit: 50 }, signal), listTenants(id, signal),
     listPeople(text, signal),
   ])
@@ -83,11 +83,6 @@ export function Matches({ text }: { text: string }) {
   // Names and addresses have no index, so each page covers only some of the sessions.
   const pages = usePages(undefined, (cursor, signal) => searchSessions(bareID(text) || text, cursor, signal))
   const sessions = [...indexed.data?.sessions ?? [], ...pages.data?.flatMap((page) => page.sessions) ?? []]
-  // An older node doesn't say whose a session is. So an ID's tenants stay apart, unless the cluster has no tenant keys.
-  const tenantByID = new Map(sessions.map((session) => [session.user_id, session.tenant_id]))
-  const shared = sessions.find(({ user_id: id, tenant_id: tenant }) => id !== null && tenantByID.get(id) !== tenant)?.user_id
-  const sharing = usePoll(async (signal) => (shared ? listPeople(shared, signal) : undefined), 0, [shared])
-  const apart = Boolean(shared) && sharing.data?.length !== 0
 
   const byID = new Map(indexed.data?.users.map(({ user_id: user }) => [user, [] as Match[]]))
   const add = (match: Match) => {
@@ -98,8 +93,7 @@ export function Matches({ text }: { text: string }) {
   }
   for (const session of sessions) {
     const { user_id: user, created_at: at } = session
-    const profile = apart ? { ...profileOf({ tenant: tenantOf(session) }), ...session } : session
-    if (user !== null) add({ person: personOf(user, profile), profiles: [profile], at })
+    if (user !== null) add({ person: personOf(user, session), profiles: [session], at })
   }
   for (const listed of indexed.data?.people ?? []) {
     if (!byID.get(text)?.some(({ person }) => person.tenant === tenantOf(listed))) add(listedMatch(text, listed))

@@ -32,7 +32,7 @@ export interface FailedEvent {
   time?: string
   session_id?: string
   user_id?: string
-  /** Absent from a node of release 0.19.0. */
+  /** Missing if the event is no longer kept. */
   tenant_id?: string | null
   failed_at: string
   attempts: number
