@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -19,6 +18,9 @@ import (
 // certificateInterval is the time between two looks at the files of the certificate.
 const certificateInterval = time.Minute
 
+// lookPatience limits how long a handshake waits for the files, which may be on a hung mount.
+const lookPatience = 500 * time.Millisecond
+
 // certificate is a TLS certificate and its key, read from two files.
 type certificate struct {
 	certFile, keyFile string
@@ -26,8 +28,9 @@ type certificate struct {
 	reading           sync.Mutex  // keeps an older read from replacing a newer one
 	failing           atomic.Bool // the files could not be used when they were read last
 
-	looking sync.Mutex // held while a handshake looks at the files
-	seen    string     // the result of stamp at that time
+	mu   sync.Mutex
+	look context.Context // of the running lookAtFiles, or nil
+	seen string          // the files' stamps; only lookAtFiles uses it
 }
 
 func openCertificate(certFile, keyFile string) (*certificate, error) {
@@ -48,24 +51,28 @@ func (c *certificate) reload() error {
 }
 
 // renewIfChanged picks up a renewed certificate before a handshake, because the commands on this machine trust only the one in the
-// file. Other clients don't wait for each other, so a file system that hangs can't block them all.
-func (c *certificate) renewIfChanged(conn net.Conn, log *slog.Logger) {
-	if isFromThisMachine(conn) {
-		c.looking.Lock()
-	} else if !c.looking.TryLock() {
-		return
+// file. Handshakes share one look at the files, and stop waiting for it after lookPatience.
+func (c *certificate) renewIfChanged(log *slog.Logger) {
+	c.mu.Lock()
+	if c.look == nil {
+		var done context.CancelFunc
+		c.look, done = context.WithTimeout(context.Background(), lookPatience)
+		go c.lookAtFiles(log, done)
 	}
-	defer c.looking.Unlock()
+	look := c.look
+	c.mu.Unlock()
+	<-look.Done()
+}
+
+func (c *certificate) lookAtFiles(log *slog.Logger, done func()) {
+	defer done()
 	if now := stamp(c.certFile) + stamp(c.keyFile); now != c.seen {
 		c.seen = now
 		c.renew(log)
 	}
-}
-
-func isFromThisMachine(conn net.Conn) bool {
-	from, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
-	to, _, _ := net.SplitHostPort(conn.LocalAddr().String())
-	return from == to
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.look = nil
 }
 
 // stamp returns a text that changes when the file does.

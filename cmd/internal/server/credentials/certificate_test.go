@@ -3,9 +3,7 @@ package credentials
 import (
 	"bytes"
 	"context"
-	"crypto/tls"
 	"log/slog"
-	"net"
 	"os"
 	"testing"
 	"testing/synctest"
@@ -43,10 +41,8 @@ func TestCertificate_HandshakeShowsRenewalAtOnce(t *testing.T) {
 	certFile, keyFile := testkit.Certificate(t)
 	newCert, newKey := testkit.Certificate(t)
 	c := &Credentials{certificate: must.Get(openCertificate(certFile, keyFile))(t), log: slog.New(slog.DiscardHandler)}
-	conn, _ := net.Pipe()
-	defer conn.Close()
 	shown := func() []byte {
-		return must.Get(c.TLS().GetCertificate(&tls.ClientHelloInfo{Conn: conn}))(t).Certificate[0]
+		return must.Get(c.TLS().GetCertificate(nil))(t).Certificate[0]
 	}
 	old := shown()
 	for _, step := range []struct {
@@ -57,6 +53,17 @@ func TestCertificate_HandshakeShowsRenewalAtOnce(t *testing.T) {
 		must.Do(t, os.Chtimes(step.to, time.Time{}, time.Unix(1, 0))) // file times are coarse
 		if bytes.Equal(shown(), old) == step.renewed {
 			t.Errorf("after %s was replaced, renewed: %v", step.to, !step.renewed)
+		}
+	}
+}
+
+func TestCertificate_HandshakeOutlastsHungFiles(t *testing.T) {
+	c := &Credentials{certificate: must.Get(openCertificate(testkit.Certificate(t)))(t), log: slog.New(slog.DiscardHandler)}
+	c.certificate.reading.Lock() // as a read that never returns does
+	defer c.certificate.reading.Unlock()
+	for range 2 {
+		if must.Get(c.TLS().GetCertificate(nil))(t) == nil {
+			t.Error("the handshake has no certificate")
 		}
 	}
 }

@@ -83,8 +83,8 @@ func (c *Credentials) TLS() *tls.Config {
 	if c.certificate == nil {
 		return nil
 	}
-	return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-		c.certificate.renewIfChanged(hello.Conn, c.log)
+	return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+		c.certificate.renewIfChanged(c.log)
 		return c.certificate.current.Load(), nil
 	}}
 }
