@@ -162,7 +162,7 @@ function OwnedItems({ tenant, namespaces, doubtful }: { tenant?: string; namespa
       <p>{tenant === undefined ? 'They own' : 'Their user ID owns'} items in {namespaces.join(', ')}. If an app keeps its logins there, “Log out everywhere” doesn’t end them.</p>
       {doubtful && <p><strong>The items in {doubtful.join(', ')} may be somebody else’s, who has the same ID in another app.</strong></p>}
       {tenant !== undefined && <p>Items have no tenant, so name only the namespaces of this person’s app.</p>}
-      <p>An operator can run <code>holdfast sessions revoke-user USER{person} --namespaces NAMESPACE</code>.</p>
+      <p>An operator can run <code>holdfast sessions revoke-user USER{person} --namespaces NAMESPACE</code>.{tenant === undefined && ' That covers this ID in every app.'}</p>
     </Empty>
   )
 }
