@@ -22,7 +22,7 @@ var (
 )
 
 // Random apps share user IDs, and an operator who means one person logs them out or erases them. The model remembers who stored what,
-// uses nothing of package session, and looks only at exit codes and data:
+// uses nothing of package session, and looks only at responses and data:
 //
 //  1. Nobody else loses anything, except in a namespace that was named and may be the person's.
 //  2. After exit code 0, nothing that the command covers is left.
@@ -40,12 +40,16 @@ func TestPeopleModel(t *testing.T) {
 			for i := range 16 {
 				ids = append(ids, w.populate(fmt.Sprintf("%x-%d", w.rng.Uint32(), i)))
 			}
+			ids = append(ids, w.rareIDs(seed)...)
 			for _, command := range w.retire {
 				w.says(exitDone, command)
 			}
 			w.Server.Reload()
+			w.checkBatch(ids)
 			for _, id := range ids {
 				id.checkReads()
+				id.checkKeylessTenant()
+				id.checkBareErasure()
 				id.operate()
 			}
 		})
@@ -73,6 +77,11 @@ func newPeopleWorld(t *testing.T, seed uint64) *peopleWorld {
 	w := &peopleWorld{loneNode: startLoneNode(t), t: t, rng: rand.New(rand.NewPCG(seed, 0)), plain: seed%2 == 0}
 	if w.plain {
 		w.apps = []modelApp{{fate: "plain", key: w.Cluster.Service, write: []string{"office", "shared"}}}
+		// A revoked plain key follows the valid one, and changes nothing.
+		create := strings.Fields("keys create --role service --same-app-as dev-service --name spare --keys-file")
+		w.says(exitDone, append(create, w.Cluster.Files.Keys()))
+		w.Server.Reload()
+		w.retire = append(w.retire, []string{"keys", "revoke", "spare"})
 	} else {
 		w.addApp("", "valid")
 		w.retire = append(w.retire, []string{"keys", "revoke", "dev-service"})
@@ -128,6 +137,31 @@ func (w *peopleWorld) get(path string, into any) {
 	must.Do(w.t, json.Unmarshal([]byte(w.Ask("GET", path, "Bearer "+w.Cluster.Operator, "").Body), into))
 }
 
+// erasureResult is the response for one user. It has a code if the erasure was refused.
+type erasureResult struct{ Code string }
+
+func (w *peopleWorld) erase(query string, body map[string]any, into any) {
+	request := string(must.Get(json.Marshal(body))(w.t))
+	response := w.Ask("POST", "/cluster/users/erase/"+query, "Bearer "+w.Cluster.Operator, request)
+	must.Do(w.t, json.Unmarshal([]byte(response.Body), into))
+}
+
+// checkBatch checks that the other IDs in a list have no effect on whether an ID is refused.
+func (w *peopleWorld) checkBatch(ids []*sharedID) {
+	var users []string
+	for _, id := range ids {
+		users = append(users, id.user)
+	}
+	var batch struct{ Users []erasureResult }
+	office := []string{"office"}
+	w.erase("?dry_run", map[string]any{"user_ids": users, "tenant_id": "club", "namespaces": office}, &batch)
+	for i, id := range ids {
+		var alone erasureResult
+		w.erase("?dry_run", map[string]any{"user_id": id.user, "tenant_id": "club", "namespaces": office}, &alone)
+		id.expect(len(batch.Users) == len(ids) && batch.Users[i] == alone, "a list gets", batch, "instead of", alone)
+	}
+}
+
 // belonging is something of a person: a "session", a "linked" login, an "item", or "events".
 type belonging struct{ person, kind, namespace, path string }
 
@@ -156,6 +190,21 @@ func (w *peopleWorld) populate(user string) *sharedID {
 		}
 	}
 	return id
+}
+
+// rareIDs stores what chance seldom does: in the first app, a person with only items and no namesake, and a person with
+// only events beside a namesake.
+func (w peopleWorld) rareIDs(seed uint64) []*sharedID {
+	w.rng = rand.New(rand.NewPCG(seed, 1))
+	alone, beside := &sharedID{peopleWorld: &w, user: "alone"}, &sharedID{peopleWorld: &w, user: "beside"}
+	for n := range 4 {
+		alone.store(w.apps[0], "item", fmt.Sprint("alone-", n))
+	}
+	beside.store(w.apps[0], "ended", "")
+	if len(w.apps) > 1 {
+		beside.store(w.apps[1], "session", "")
+	}
+	return []*sharedID{alone, beside}
 }
 
 func (id *sharedID) store(app modelApp, kind, name string) {
@@ -258,6 +307,48 @@ func (id *sharedID) isRemoved(person string) bool {
 	return id.anyApp(func(a modelApp) bool { return a.tenant == person && a.fate == "removed" })
 }
 
+// showsTenantKey reports whether the cluster has any sign of a tenant key for this ID.
+func (id *sharedID) showsTenantKey() bool {
+	seen := id.of("events", belonging.whose)
+	return id.anyApp(func(a modelApp) bool { return a.tenant != "" && (a.listed != nil || slices.Contains(seen, a.tenant)) })
+}
+
+// offer is what a list of sessions says about items.
+type offer struct {
+	Offered  []string `json:"item_namespaces"`
+	Doubtful []string `json:"doubtful_namespaces"`
+}
+
+// checkKeylessTenant selects a tenant that never had a key. A plain key may have written any of the items for it.
+func (id *sharedID) checkKeylessTenant() {
+	var list offer
+	id.get("/api/sessions/?tenant_id=club&user_id="+id.user, &list)
+	for _, space := range id.of("item", belonging.where) {
+		offered := id.plain || !id.isListed(space)
+		id.expect(slices.Contains(list.Offered, space) == offered, "club is offered", list)
+		id.expect(slices.Contains(list.Doubtful, space) == (offered && id.showsTenantKey()), "club doubts", list)
+	}
+}
+
+// candidates returns whom the bare ID may mean.
+func (id *sharedID) candidates() []string {
+	people := id.of("events", belonging.whose)
+	for _, space := range id.of("item", belonging.where) {
+		people = append(people, id.suspects(space)...)
+	}
+	slices.Sort(people)
+	return slices.Compact(people)
+}
+
+// checkBareErasure uses HTTP, because the command would already stop after its own dry run.
+func (id *sharedID) checkBareErasure() {
+	if len(id.candidates()) > 1 {
+		var got erasureResult
+		id.erase("", map[string]any{"user_id": id.user}, &got)
+		id.expect(got.Code == "change_refused", "an erasure of several people gets", got)
+	}
+}
+
 func (id *sharedID) checkReads() {
 	seen := id.of("events", belonging.whose)
 	want := slices.Clone(seen)
@@ -266,8 +357,8 @@ func (id *sharedID) checkReads() {
 			want = append(want, suspects...)
 		}
 	}
-	if !id.anyApp(func(a modelApp) bool { return a.tenant != "" && (a.listed != nil || slices.Contains(seen, a.tenant)) }) {
-		want = nil // there's no sign of a tenant key
+	if !id.showsTenantKey() {
+		want = nil
 	}
 	var got struct {
 		People []struct {
@@ -292,10 +383,7 @@ func (id *sharedID) checkReads() {
 		for other := range history {
 			id.expect(other == person || person == "" && id.isRemoved(other), "the history of", selector, "has", history)
 		}
-		var list struct {
-			Offered  []string `json:"item_namespaces"`
-			Doubtful []string `json:"doubtful_namespaces"`
-		}
+		var list offer
 		id.get("/api/sessions/?user_id="+id.user+selector, &list)
 		for _, space := range id.of("item", belonging.where) {
 			offered := slices.Contains(list.Offered, space)
@@ -367,10 +455,9 @@ func (id *sharedID) operate() {
 		return
 	}
 
-	candidates, doubt := id.of("events", belonging.whose), false
+	doubt := false
 	for _, space := range id.of("item", belonging.where) {
 		suspects := id.suspects(space)
-		candidates = append(candidates, suspects...)
 		isSure := slices.Equal(suspects, []string{person})
 		doubt = doubt || !isSure && (slices.Contains(suspects, person) || !id.isOffLimits(space, person))
 	}
@@ -380,11 +467,14 @@ func (id *sharedID) operate() {
 			id.expect(!done && lost == nil, "an erasure has accepted another app's namespace")
 		}
 	}
-	if harmless := oneOf(id.rng, "--dry-run", "--yes --tenant-id typo", ""); harmless != "" {
+	if harmless := oneOf(id.rng, "--dry-run", "--yes --tenant-id ACME", ""); harmless != "" {
 		done, lost := id.run(person, "erase-user "+id.user+" "+harmless, nil)
 		id.expect(lost == nil && (done || harmless != "--dry-run"), "the command has failed, or deleted", lost)
+		if strings.HasSuffix(harmless, "ACME") && slices.Contains(id.of("session", belonging.whose), "acme") {
+			id.expect(!done && strings.Contains(id.story, "did you mean"), "a mistyped tenant gets no suggestion")
+		}
 	}
-	several := slices.ContainsFunc(candidates, func(other string) bool { return other != person })
+	several := slices.ContainsFunc(id.candidates(), func(other string) bool { return other != person })
 	for _, step := range []struct {
 		who     string
 		named   []string
