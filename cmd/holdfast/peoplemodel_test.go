@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/holdfastdb/holdfast/internal/testing/must"
@@ -31,28 +32,36 @@ var (
 //  5. Reads tell the same people apart.
 func TestPeopleModel(t *testing.T) {
 	t.Parallel()
+	// Each erasure waits for a second, so more worlds run at once than -parallel would allow.
+	var worlds sync.WaitGroup
+	running := make(chan struct{}, 12)
 	for i := range *peopleWorlds {
 		seed := *peopleSeed + i
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			t.Parallel()
-			w := newPeopleWorld(t, seed)
-			var ids []*sharedID
-			for i := range 16 {
-				ids = append(ids, w.populate(fmt.Sprintf("%x-%d", w.rng.Uint32(), i)))
-			}
-			ids = append(ids, w.rareIDs(seed)...)
-			for _, command := range w.retire {
-				w.says(exitDone, command)
-			}
-			w.Server.Reload()
-			w.checkBatch(ids)
-			for _, id := range ids {
-				id.checkReads()
-				id.checkKeylessTenant()
-				id.checkBareErasure()
-				id.operate()
-			}
+		running <- struct{}{}
+		worlds.Go(func() {
+			defer func() { <-running }()
+			t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { newPeopleWorld(t, seed).check(seed) })
 		})
+	}
+	worlds.Wait()
+}
+
+func (w *peopleWorld) check(seed uint64) {
+	var ids []*sharedID
+	for i := range 16 {
+		ids = append(ids, w.populate(fmt.Sprintf("%x-%d", w.rng.Uint32(), i)))
+	}
+	ids = append(ids, w.rareIDs(seed)...)
+	for _, command := range w.retire {
+		w.says(exitDone, command)
+	}
+	w.Server.Reload()
+	w.checkBatch(ids)
+	for _, id := range ids {
+		id.checkReads()
+		id.checkKeylessTenant()
+		id.checkBareErasure()
+		id.operate()
 	}
 }
 
