@@ -18,6 +18,8 @@ export interface TokenClaims<Data extends object = AnyData> {
   /** The id of the session. Webhooks about the end of a session contain the same id. */
   sid: string;
   tenant_id?: string;
+  /** Set if a tenant's key created the session. `sub` is then unique only within `tenant_id`. */
+  confined?: true;
   /** The strength of the login. */
   acr?: string;
   /** The factors of the login. */
@@ -35,7 +37,12 @@ export interface VerifierOptions extends Pick<HoldfastOptions, "addresses" | "ti
   audience: string;
   /** The nodes' flag `--token-issuer`. Default: "holdfast". */
   issuer?: string | undefined;
-  /** Logs a warning if no node answers for a second. Default: `console.warn`. */
+  /**
+   * Accepts only tokens with this `tenant_id`, or with one in this list. "*" accepts all tokens, so you must compare
+   * `tenant_id` yourself. Default: all tokens but those of sessions that a tenant's key created.
+   */
+  tenant?: string | readonly string[] | undefined;
+  /** Logs a warning if no node answers for a second, or if `tenant` seems to be missing. Default: `console.warn`. */
   warn?: HoldfastOptions["warn"];
 }
 
@@ -60,13 +67,14 @@ const clockTolerance = 10;
  * edge runtimes and in browsers.
  */
 export function createVerifier<Data extends object = AnyData>(options: VerifierOptions): Verifier<Data> {
-  const { audience, issuer = "holdfast", ...cluster } = options;
+  const { audience, issuer = "holdfast", tenant, ...cluster } = options;
   if (!audience) {
     throw new HoldfastError({
       code: "invalid_audience",
       detail: "set `audience` to the name that tokens for this service have",
     });
   }
+  const checkTenant = tenantCheck(options);
   const keys = new Keys(cluster);
   const expected = {
     audience,
@@ -85,7 +93,9 @@ export function createVerifier<Data extends object = AnyData>(options: VerifierO
           async (head: { kid?: string }) => (await keys.get(head.kid)) ?? unknownKey(),
           expected,
         );
-        return payload as unknown as TokenClaims<Data>;
+        const claims = payload as unknown as TokenClaims<Data>;
+        checkTenant(claims);
+        return claims;
       } catch (error) {
         if (error instanceof HoldfastError) {
           throw error;
@@ -93,6 +103,32 @@ export function createVerifier<Data extends object = AnyData>(options: VerifierO
         throw invalid((error as Error).message);
       }
     },
+  };
+}
+
+/** Returns a function that throws unless the option `tenant` admits a token. */
+function tenantCheck({ tenant, warn = console.warn }: VerifierOptions): (claims: TokenClaims<object>) => void {
+  const named = tenant === undefined ? undefined : [tenant].flat();
+  if (named && (named.length === 0 || !named.every((id) => id && typeof id === "string"))) {
+    const detail = 'set `tenant` to the ID of a tenant, to a list of IDs, or to "*" for any tenant';
+    throw new HoldfastError({ code: "invalid_request", detail });
+  }
+  let warned = false;
+  return ({ tenant_id, confined }) => {
+    if (named && !named.some((id) => id === "*" || id === tenant_id)) {
+      throw invalid("the option `tenant` doesn't name its tenant");
+    }
+    if (named || !confined) {
+      return;
+    }
+    const reason =
+      `it belongs to the tenant ${JSON.stringify(tenant_id)}. ` +
+      "If this service is for that tenant's users, name it in the option `tenant`";
+    if (!warned) {
+      warned = true;
+      warn(`holdfast: a short token was rejected, because ${reason}`);
+    }
+    throw invalid(reason);
   };
 }
 
