@@ -1,6 +1,6 @@
 export { createHoldfast, type NextSessions, type SignedIn } from "./holdfast.js";
 export type { Handler, Handlers, RefreshHandlers } from "./handlers.js";
-export type { RouteWrapper } from "./handlers.js";
+export type { RouteWrapper } from "./wrapper.js";
 export type { NextOptions } from "./options.js";
 export type { Guard } from "./guard.js";
 export { loginParameters, returnPath } from "./return-path.js";

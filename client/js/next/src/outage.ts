@@ -1,23 +1,15 @@
 // What a browser shows in place of a page while no node can respond.
+import { headersOf, isNavigation } from "@holdfast/node/internal";
 import type { IncomingMessage } from "node:http";
 
 type Asked = Request | IncomingMessage;
 
 /** What has failed: the check before a handler, a handler that may have done part of its work, or our own logout. */
-type Step = "check" | "handler" | "logout";
-
-const header = ({ headers }: Asked, name: string): string | undefined =>
-  (headers instanceof Headers ? headers.get(name) : headers[name])?.toString();
-
-/** Reports whether the browser will show the response as a page. */
-export function isNavigation(request: Asked): boolean {
-  const mode = header(request, "sec-fetch-mode");
-  return mode ? mode === "navigate" : (header(request, "accept")?.includes("text/html") ?? false);
-}
+export type Step = "check" | "handler" | "logout";
 
 /** Replaces the JSON of a temporary failure with a page, unless a script has sent the request. */
 export const readable = (failure: Response, request: Asked, step: Step): Response =>
-  [429, 503].includes(failure.status) && isNavigation(request) ? outagePage(request, step) : failure;
+  [429, 503].includes(failure.status) && isNavigation(headersOf(request)) ? outagePage(request, step) : failure;
 
 export function outagePage(request: Asked, step: Step): Response {
   // If a retry leads to a login, the user returns to the referrer. That mustn't be this URL, which may need a POST.
@@ -38,7 +30,8 @@ function explain(request: Asked, step: Step): string {
   }
   const outcome = step === "check" ? "Your request was not processed." : "Your request may not have been completed.";
   // The button sends no fields, and would make another origin's form look like ours. A reload keeps both.
-  const isBare = header(request, "content-length") === "0" && header(request, "sec-fetch-site") === "same-origin";
+  const head = headersOf(request);
+  const isBare = head.get("content-length") === "0" && head.get("sec-fetch-site") === "same-origin";
   const retry = isBare ? button : "<p>Reload this page to try again.</p>";
   return `<p>${cause} ${outcome} If you were logging out, <b>you may still be logged in.</b></p>${retry}`;
 }

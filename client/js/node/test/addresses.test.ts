@@ -13,7 +13,7 @@ test.for(cases.addresses)("the cluster is told the address that the nearest prox
   const client = new Holdfast({ ...options, fetch: fetch as typeof globalThis.fetch });
   const headers = new Headers(c.forwarded.map((line): [string, string] => ["X-Forwarded-For", line]));
   const cookies = { get: () => ({ value: "hfs_a.b" }), set: () => undefined };
-  await new Application({ client }).browser(headers, cookies).session()!.get();
+  await new Application({ client }).browser(headers, cookies, { method: "GET" }).session()!.get();
   expect(sent.map((each) => each["Holdfast-Client-IP"])).toEqual([c.nearest]);
 });
 

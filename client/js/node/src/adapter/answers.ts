@@ -29,28 +29,49 @@ export function detailedProblem(
 export const signedOut = (): Response =>
   problem(401, "session_invalid", "There is no valid session for this request.", { "WWW-Authenticate": "Session" });
 
-/** Reports whether a call was rejected because of its content. Status 401 means that the service key is wrong. */
-export const isRejection = ({ status, code }: HoldfastError): boolean =>
-  status >= 400 && status < 500 && status !== 401 && code !== "unexpected_answer";
+/** What a browser gets for an error. */
+export interface Outcome {
+  status: number;
+  code: string;
+  detail: string | undefined;
+  headers: Record<string, string>;
+}
 
 /**
- * Converts an error of a call to the cluster into a response for the browser. Only a session that has ended gives
- * status 401, because this status makes the browser show the user as signed out. An unavailable cluster and a wrong
- * service key give 503, and a line in the log.
+ * Decides what a browser gets for an error of a call to the cluster. Only a session that has ended gives status 401,
+ * because this status makes the browser show the user as signed out. An unavailable cluster and a wrong service key
+ * give 503.
  */
-export function failure(error: unknown): Response {
+export function outcomeOf(error: HoldfastError, advice = "Try again."): Outcome {
+  const { status, code, detail, retryAfter } = error;
   if (error instanceof SessionInvalidError) {
-    return signedOut();
+    return { status: 401, code, detail, headers: { "WWW-Authenticate": "Session" } };
   }
+  if (status >= 400 && status < 500 && status !== 401 && code !== "unexpected_answer") {
+    return { status, code, detail, headers: retryAfter ? { "Retry-After": String(retryAfter) } : {} };
+  }
+  return {
+    status: 503,
+    code: status === 401 ? "misconfigured" : code,
+    detail: `The session store is unavailable. ${advice}`,
+    headers: { "Retry-After": String(retryAfter ?? 1) },
+  };
+}
+
+/** Like `outcomeOf`, for an error that the framework won't see. It logs the cause of a 503. */
+export function loggedOutcomeOf(error: HoldfastError, advice?: string): Outcome {
+  const outcome = outcomeOf(error, advice);
+  if (outcome.status === 503) {
+    console.error(`a request got status 503, because the session store failed: ${error.message}`);
+  }
+  return outcome;
+}
+
+/** Converts an error of a call to the cluster into a response for the browser. */
+export function failure(error: unknown): Response {
   if (!(error instanceof HoldfastError)) {
     throw error; // a bug: the framework logs it and answers with status 500
   }
-  const { status, code, detail } = error;
-  if (isRejection(error)) {
-    return problem(status, code, detail, error.retryAfter ? { "Retry-After": String(error.retryAfter) } : {});
-  }
-  console.error(`a request got status 503, because the session store failed: ${error.message}`);
-  return problem(503, status === 401 ? "misconfigured" : code, "The session store is unavailable. Try again.", {
-    "Retry-After": String(error.retryAfter ?? 1),
-  });
+  const { status, code, detail, headers } = loggedOutcomeOf(error);
+  return status === 401 ? signedOut() : problem(status, code, detail, headers);
 }

@@ -5,7 +5,7 @@ import type { TokenSource } from "../tokens/source.js";
 import type { AnyData, ShortToken, ShortTokenRequest } from "../types.js";
 import { Browser, signedIn } from "./browser.js";
 import { CookieSettings } from "./cookie.js";
-import type { Cookies } from "./cookies.js";
+import type { Arrival, Cookies } from "./cookies.js";
 import type { WebOptions } from "./options.js";
 import { Origins } from "./origin.js";
 import { plainHttpOrigin } from "./plain-http.js";
@@ -90,8 +90,8 @@ export class Application<Data extends object = AnyData> {
   }
 
   /** Returns the browser that has sent a request. */
-  browser(headers: Headers, cookies: Cookies): Browser<Data> {
-    return new Browser<Data>(this, headers, cookies);
+  browser(headers: Headers, cookies: Cookies, arrival: Arrival): Browser<Data> {
+    return new Browser<Data>(this, headers, cookies, arrival);
   }
 }
 

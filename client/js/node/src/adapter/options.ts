@@ -47,8 +47,8 @@ export interface WebOptions<Data extends object = AnyData> extends HoldfastOptio
    */
   trustedProxies?: readonly string[] | undefined;
   /**
-   * Other origins whose pages may send writes with the visitor's cookie, such as ["https://app.example.com"]. Writes
-   * from all other origins get status 403.
+   * Other origins whose pages may send writes and open WebSockets with the visitor's cookie, such as
+   * ["https://app.example.com", "capacitor://localhost"]. Writes from all other origins get status 403.
    */
   trustedOrigins?: readonly string[] | undefined;
   /**

@@ -1,5 +1,13 @@
 import { HoldfastError } from "../errors.js";
 
+export interface OriginOption {
+  /**
+   * Accepts this write from every origin, in this call and the request's later ones. Use it only in a `form_post` or
+   * SAML callback, after you have checked its state or assertion.
+   */
+  anyOrigin?: boolean | undefined;
+}
+
 /** The origins whose pages may send writes with a visitor's cookie: that of the request itself, and the trusted ones. */
 export class Origins {
   readonly #trusted: ReadonlySet<string>;
@@ -8,13 +16,19 @@ export class Origins {
     if (!Array.isArray(trusted) || !trusted.every(isOrigin)) {
       throw new TypeError(`trustedOrigins ${JSON.stringify(trusted)}: must be a list such as ["https://app.example.com"]`);
     }
-    this.#trusted = new Set(trusted.map((text) => new URL(text).origin));
+    // For an app's own scheme, `URL.origin` is "null", which every sandboxed frame sends.
+    const asSent = (text: string): string => (/^https?:/i.test(text) ? new URL(text).origin : text.replace(/\/$/, ""));
+    this.#trusted = new Set(trusted.map((text) => asSent(text).toLowerCase()));
   }
 
   /** Throws an error with status 403 if a request is a write from a page of another origin. */
-  check(method: string | undefined, head: Headers): void {
-    if (isWriteMethod(method) && this.#isUntrusted(head)) {
-      const detail = "This write came from a page of another origin, which is not in trustedOrigins.";
+  check(method: string, head: Headers): void {
+    // Another origin's read has Origin too. But only a POST needs no preflight, and browsers give each POST a length.
+    const mayBeRead = method === "unknown" && !head.has("content-length") && !head.has("transfer-encoding");
+    if (isWrite(method, head) && !mayBeRead && !opensSocket(head) && this.#isUntrusted(head)) {
+      const detail =
+        "This write came from a page of another origin. To allow it, list that origin in trustedOrigins. " +
+        "A login callback that checks its own state can pass { anyOrigin: true } to auth or signIn instead.";
       throw new HoldfastError({ code: "cross_origin", status: 403, detail });
     }
   }
@@ -29,13 +43,28 @@ export class Origins {
   }
 
   #isUntrusted(head: Headers): boolean {
-    return isCrossOrigin(head) && !this.#trusted.has(head.get("origin") ?? "");
+    return isCrossOrigin(head) && !this.#trusted.has(head.get("origin")?.toLowerCase() ?? "");
   }
 }
 
-export const isWriteMethod = (method = ""): boolean => !["GET", "HEAD", "OPTIONS"].includes(method);
+/**
+ * Reports whether a request may change something. A WebSocket may, because its page can send messages. If the method is
+ * "unknown", Origin decides: browsers send it with every write, and with no read of their own origin.
+ */
+export const isWrite = (method: string, head: Headers): boolean =>
+  opensSocket(head) || (method === "unknown" ? head.has("origin") : !["GET", "HEAD", "OPTIONS"].includes(method));
 
-const isOrigin = (text: string): boolean => /^https?:\/\/[^*/?#]+\/?$/i.test(text) && URL.canParse(text);
+/** Reports whether a request is a WebSocket's handshake. Over HTTP/2, that has no Upgrade. */
+export const opensSocket = (head: Headers): boolean =>
+  /websocket/i.test(head.get("upgrade") ?? "") || head.has("sec-websocket-version");
+
+/** Reports whether the browser will show the response as a page. Over plain HTTP, it sends no Sec-Fetch-Mode. */
+export function isNavigation(head: Headers): boolean {
+  const mode = head.get("sec-fetch-mode");
+  return mode ? mode === "navigate" : (head.get("accept")?.includes("text/html") ?? false);
+}
+
+const isOrigin = (text: string): boolean => /^[a-z][a-z\d+.-]*:\/\/[^*/?#]+\/?$/i.test(text) && URL.canParse(text);
 
 /**
  * Reports whether a page of another origin has caused this request. Browsers say so in Sec-Fetch-Site. Old browsers

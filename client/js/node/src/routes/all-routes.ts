@@ -1,14 +1,14 @@
 import { problem } from "../adapter/answers.js";
 import type { Application } from "../adapter/application.js";
 import { sessionHandlers } from "../adapter/handlers.js";
-import type { BrowserOf } from "./browsers.js";
+import { browserOf } from "./browsers.js";
 import type { Handler } from "./node-handler.js";
 
 /**
  * Returns one handler for all routes that @holdfast/react calls. A path that ends with `/refresh` refreshes the
  * session.
  */
-export function allRoutes(application: Application<any>, browser: BrowserOf<any>): Handler {
+export function allRoutes(application: Application<any>): Handler {
   const { GET, PATCH, DELETE, POST } = sessionHandlers(application);
   const session = new Map(Object.entries({ GET, HEAD: GET, PATCH, DELETE }));
   const refresh = new Map(Object.entries({ POST }));
@@ -19,7 +19,7 @@ export function allRoutes(application: Application<any>, browser: BrowserOf<any>
       return problem(405, "method_not_allowed", undefined, { Allow: [...routes.keys()].join(", ") });
     }
     const cookies = new Headers();
-    const answer = await handler(request, browser(request, cookies));
+    const answer = await handler(request, browserOf(application, request, cookies));
     cookies.forEach((cookie) => answer.headers.append("Set-Cookie", cookie));
     return answer;
   };
