@@ -151,6 +151,7 @@ func (c *conn) runKeys(args [][]byte) {
 
 // flushNamespaces serves FLUSHDB and FLUSHALL.
 func (c *conn) flushNamespaces(args [][]byte, namespaces []string) {
+	c.loaded = nil // the connection deletes these sessions itself
 	switch {
 	case len(args) > 2 || len(args) == 2 && !strings.EqualFold(string(args[1]), "async") && !strings.EqualFold(string(args[1]), "sync"):
 		c.out.Error(errSyntax)

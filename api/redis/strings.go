@@ -96,6 +96,7 @@ func respondWithLength(w *resp.Writer, st *step) {
 // set adds the operation that sets the command's key to a string.
 func (st *step) set(data []byte, expiry session.ValueExpiry, condition session.ValueCondition) {
 	st.ops = []session.ValueOp{{Kind: session.SetValue, Key: st.key(), Data: data, Expiry: expiry, If: condition}}
+	st.ops[0].Guarded = st.srv.isFlaskKey(st.ops[0].Key) && isFlaskValue(data)
 }
 
 func changeSet(st *step) string {

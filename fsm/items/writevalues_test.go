@@ -260,6 +260,17 @@ func TestChangeValues_RetriesAfterFullEntry(t *testing.T) {
 	}
 }
 
+func TestEmptyRedis_DropsGuardedWriteToAnyKey(t *testing.T) {
+	m := NewValueLog(t, func(c *Config) { c.FinalKey = func(string) bool { return false } }).Members[0]
+	save := SetOp("session:1", "a", time.Minute)
+	m.Change(save)
+	must.Get(m.RevokeAll(t.Context(), session.RevokeAll{Empty: session.Namespaces{Redis: []string{"app"}}}))(t)
+	save.Guarded = true
+	if m.Change(save); m.Value(save.Key).Kind != session.NoValue {
+		t.Error("a late save has recreated the session")
+	}
+}
+
 func TestEmptyRedis_DeletesFinally(t *testing.T) {
 	for name, between := range map[string]func(m *Member){
 		"at once":       func(*Member) {},
