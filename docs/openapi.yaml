@@ -1355,7 +1355,8 @@ paths:
 
         The JWT is signed with ES256. Its header has the `typ` `holdfast+jwt`, and a `kid` from `/.well-known/jwks.json`. Its claims are
         `iss` (`--token-issuer`), `sub` (the user ID), `aud`, `iat`, `exp`, `jti`, `sid` (the session ID), `tenant_id`, `acr`, `amr`,
-        `auth_time`, `act` (the impersonating staff member, as `{"sub"}`), and `data`. Empty claims are omitted.
+        `auth_time`, `act` (the impersonating staff member, as `{"sub"}`), `data`, and `confined`. Empty claims are omitted.
+        `confined` is `true` if a tenant's key created the session. Accept such a JWT only if you expect its `tenant_id`.
 
         The JWT stays valid until `exp`, even after a logout. Holdfast itself never accepts it. The audience can't be an application in
         `--auth-apps`, and only `/auth/check` issues the claims `app`, `email`, and `groups`.

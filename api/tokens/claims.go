@@ -27,6 +27,7 @@ type Claims struct {
 	Audience  string   `json:"aud"` // replaces the array of RegisteredClaims
 	SessionID string   `json:"sid"`
 	TenantID  string   `json:"tenant_id,omitempty"`
+	Confined  bool     `json:"confined,omitempty"`  // a tenant's key chose the subject, so verifiers must expect that tenant
 	AuthTime  int64    `json:"auth_time,omitempty"` // seconds since 1970
 	Level     string   `json:"acr,omitempty"`
 	Methods   []string `json:"amr,omitempty"`
@@ -57,6 +58,7 @@ func ClaimsOf(s *session.Session, audience string, lifetime time.Duration, now s
 		Audience: audience, SessionID: s.ID.String(), TenantID: s.TenantID,
 		Level: s.Auth.Level, Methods: strings.Fields(s.Auth.Methods), Actor: Actor{s.Impersonator.UserID},
 	}
+	c.Confined = s.Confined && s.TenantID != "" // a key for sessions without a tenant has no tenant to expect
 	c.Subject, c.IssuedAt, c.ExpiresAt = s.UserID, jwt.NewNumericDate(issued), jwt.NewNumericDate(expires)
 	if s.Auth.Time != 0 {
 		c.AuthTime = s.Auth.Time.Std().Unix()

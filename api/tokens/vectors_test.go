@@ -24,6 +24,8 @@ import (
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/holdfastdb/holdfast/session"
 )
 
 var update = flag.Bool("update", false, "write client/testdata/tokens.json anew")
@@ -39,6 +41,13 @@ type vectors struct {
 	Tolerance int64                        `json:"tolerance"`
 	JWKS      map[string][]json.RawMessage `json:"jwks"`
 	Tokens    []vector                     `json:"tokens"`
+	Tenants   []tenantVector               `json:"tenants"`
+}
+
+// tenantVector is a case for the verifiers' option tenant.
+type tenantVector struct {
+	vector
+	Tenant []string `json:"tenant"` // nil without the option
 }
 
 type vector struct {
@@ -50,7 +59,7 @@ type vector struct {
 
 const about = "Short-lived JWTs for the tests of all clients. A client accepts those that are marked as valid, and refuses all others, if its clock " +
 	"shows now (seconds since 1970), the nodes publish jwks, and it expects this issuer and audience. It ignores published keys whose type it does " +
-	"not know. The tests of the server write this file: go test ./api/tokens -update"
+	"not know. Each case in tenants has its own value of the option tenant. The tests of the server write this file: go test ./api/tokens -update"
 
 var now = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC).Unix()
 
@@ -196,6 +205,25 @@ func makeVectors() vectors {
 	}())
 	add("a session token", false, "hfs_019b7964-ae40-7000-8000-000000000001."+encode(make([]byte, 32)))
 	add("nothing", false, "")
+
+	tenant := func(name string, valid bool, changes object, option ...string) {
+		token := signed(header, with(claims, changes), current.es256)
+		v.Tenants = append(v.Tenants, tenantVector{vector{Name: name, Valid: valid, Token: token}, option})
+	}
+	marked, unmarked := object{"tenant_id": "shop", "confined": true}, object{"tenant_id": "shop"} // 0.20.0 marks none
+	tenant("no option, and a confined session", false, marked)
+	tenant("no option, and a customer of one app", true, unmarked)
+	tenant("its own tenant", true, marked, "shop")
+	tenant("its own tenant, unmarked", true, unmarked, "shop")
+	tenant("another tenant", false, marked, "office")
+	tenant("another tenant, unmarked", false, unmarked, "office")
+	tenant("a part of the expected tenant", false, marked, "shop-2")
+	tenant("no tenant where one is expected", false, nil, "shop")
+	tenant("a tenant whose name is a star", false, object{"tenant_id": "*", "confined": true}, "shop")
+	tenant("in the list", true, marked, "office", "shop")
+	tenant("not in the list", false, marked, "office", "wiki")
+	tenant("any tenant", true, marked, "*")
+	tenant("any tenant, and none", true, nil, "*")
 	return v
 }
 
@@ -262,5 +290,17 @@ func TestVectors_MatchServerOutput(t *testing.T) {
 func TestKey_StableAcrossReleases(t *testing.T) {
 	if got, want := testKey(1).Public().ID, "i1wCmhyErpIhVPXdZwznPuWAqShANA8otpyKX5OUskU"; got != want {
 		t.Errorf("the kid is %s, want %s", got, want)
+	}
+}
+
+func TestClaimsOf_MarksOnlySessionsOfTenantKeys(t *testing.T) {
+	for _, test := range []struct {
+		tenant           string
+		confined, marked bool
+	}{{"shop", true, true}, {"shop", false, false}, {"", true, false}, {"", false, false}} {
+		claims := ClaimsOf(&session.Session{TenantID: test.tenant, Confined: test.confined}, "orders", time.Minute, 0)
+		if text := must(json.Marshal(claims)); bytes.Contains(text, []byte(`"confined":true`)) != test.marked {
+			t.Errorf("%+v: %s", test, text)
+		}
 	}
 }

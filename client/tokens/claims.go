@@ -38,6 +38,7 @@ func (c *Claims) Decode(v any) error {
 // wireClaims has the claims as they are in the JWT. Times are whole seconds; jwt.NumericDate would also accept texts.
 type wireClaims struct {
 	Claims
+	Confined      bool             `json:"confined"` // a tenant's key created the session
 	Issuer        string           `json:"iss"`
 	Audience      jwt.ClaimStrings `json:"aud"`
 	Expires       *int64           `json:"exp"`

@@ -35,6 +35,11 @@ type cases struct {
 		Token  string
 		Claims json.RawMessage
 	}
+	Tenants []struct {
+		Name, Token string
+		Valid       bool
+		Tenant      []string
+	}
 }
 
 func readCases(t *testing.T) *cases {
@@ -49,7 +54,7 @@ func readCases(t *testing.T) *cases {
 func (c *cases) verifier(read func(context.Context) (json.RawMessage, error)) *Verifier {
 	config := Config{Audience: c.Audience, Issuer: c.Issuer}
 	now := func() time.Time { return time.Unix(c.Now, 0) }
-	return &Verifier{config, newParser(config, now), &keySet{read: read}}
+	return &Verifier{config: config, parser: newParser(config, now), keys: &keySet{read: read}}
 }
 
 func TestVerify_AcceptsOnlyValidTokens(t *testing.T) {
@@ -81,6 +86,35 @@ func TestVerify_AcceptsOnlyValidTokens(t *testing.T) {
 				t.Errorf("got  %+v\nwant %+v", got, want.claims())
 			}
 		})
+	}
+}
+
+func TestVerify_ChecksTheTenant(t *testing.T) {
+	all := readCases(t)
+	if len(all.Tenants) == 0 {
+		t.Fatal("no cases")
+	}
+	for _, each := range all.Tenants {
+		verifier := all.verifier(func(context.Context) (json.RawMessage, error) { return all.JWKS, nil })
+		verifier.config.Tenants = each.Tenant
+		_, err := verifier.Verify(t.Context(), each.Token)
+		explained := errors.Is(err, ErrInvalid) && strings.Contains(err.Error(), "Config.Tenants")
+		if each.Valid && err != nil || !each.Valid && !explained {
+			t.Errorf("%s: %v", each.Name, err)
+		}
+	}
+}
+
+func TestNew_RejectsAnEmptyTenant(t *testing.T) {
+	for _, tenants := range [][]string{{}, {""}, {"shop", ""}} {
+		func() {
+			defer func() {
+				if !strings.Contains(fmt.Sprint(recover()), "Config.Tenants") {
+					t.Errorf("%q is accepted", tenants)
+				}
+			}()
+			New(nil, Config{Audience: "orders", Tenants: tenants})
+		}()
 	}
 }
 

@@ -130,6 +130,28 @@ class ViewTests(SimpleTestCase):
             answer = view(RequestFactory().get("/", **headers))
             self.assertEqual((answer.status_code, answer["WWW-Authenticate"]), (401, 'Bearer error="invalid_token"'))
 
+    def test_the_tenant_is_checked_as_in_all_other_clients(self) -> None:
+        view = token_required(lambda _: HttpResponse())
+        for case in CASES["tenants"]:
+            named = case["tenant"]
+            for tenant in [named, named[0]] if named and len(named) == 1 else [named]:
+                config = {"TOKEN_AUDIENCE": "orders", "ADDRESSES": "127.0.0.1:1", "TOKEN_TENANT": tenant}
+                with self.subTest(case["name"]), override_settings(HOLDFAST=config), mock.patch.object(tokens, "logger"):
+                    response = view(RequestFactory().get("/", HTTP_AUTHORIZATION=f"Bearer {case['token']}"))
+                    self.assertEqual(response.status_code, 200 if case["valid"] else 401)
+
+    def test_one_warning_names_the_missing_tenant_setting(self) -> None:
+        with self.assertLogs("django_holdfast") as logs:
+            for _ in range(2):
+                with self.assertRaisesRegex(InvalidToken, "TOKEN_TENANT"):
+                    tokens.get_verifier().verify(CASES["tenants"][0]["token"])
+        self.assertEqual(["TOKEN_TENANT" in line for line in logs.output], [True])
+
+    def test_an_empty_tenant_is_a_mistake(self) -> None:
+        for tenant in ("", [], ["shop", ""], 7):
+            with self.assertRaisesRegex(ImproperlyConfigured, "TOKEN_TENANT"):
+                Verifier("orders", "holdfast", lambda: KEYS, tenant)
+
     def test_login_required_middleware_skips_the_view(self) -> None:
         self.assertFalse(getattr(token_required(lambda _: HttpResponse()), "login_required", True))
 

@@ -23,6 +23,7 @@ DEFAULTS = {
     "TRUSTED_PROXIES": (),  # networks, such as "192.0.2.0/24", whose X-Forwarded-For is trusted: a list, or with commas
     "TOKEN_AUDIENCE": None,  # the name of this service, for short tokens that it verifies
     "TOKEN_ISSUER": "holdfast",  # the value of the nodes' flag --token-issuer
+    "TOKEN_TENANT": None,  # the tenant whose short tokens this service accepts, a list of tenants, or "*" for any
     "WEBHOOK_SECRET": None,  # the secret of the cluster's webhooks. Default: $HOLDFAST_WEBHOOK_SECRET
     "COOKIE": {},  # settings of the cookie that contains the session's token, such as NAME and DOMAIN
     "BROWSER_WRITABLE": None,  # the only fields of a token session's data that its user may write; [] for none

@@ -1,4 +1,4 @@
-import { createVerifier } from "@holdfast/node/tokens";
+import { createVerifier, type VerifierOptions } from "@holdfast/node/tokens";
 import { beforeEach, expect, test, vi } from "vitest";
 import cases from "../../../testdata/tokens.json" with { type: "json" }; // as in the tests of nodes and other clients
 
@@ -26,13 +26,32 @@ class Publisher {
   };
 }
 
-const open = (publisher = new Publisher()) =>
-  createVerifier({ audience, issuer, fetch: publisher.fetch, addresses: "http://127.0.0.1:8080", timeout: 1 });
+const open = (publisher = new Publisher(), more: Partial<VerifierOptions> = {}) =>
+  createVerifier({ audience, issuer, fetch: publisher.fetch, addresses: "http://127.0.0.1:8080", timeout: 1, ...more });
 const rejected = expect.objectContaining({ code: "token_invalid", status: 401 });
 
 test.for(tokens)("a token is checked as in all other clients: $name", async ({ valid, token, claims }) => {
   const result = open().verify(token);
   await (valid ? expect(result).resolves.toEqual(claims) : expect(result).rejects.toEqual(rejected));
+});
+
+test.for(cases.tenants)("the tenant is checked as in all other clients: $name", async ({ valid, token, tenant }) => {
+  for (const option of tenant?.length === 1 ? [tenant, tenant[0]] : [tenant ?? undefined]) {
+    const result = open(undefined, { tenant: option, warn() {} }).verify(token);
+    await (valid ? expect(result).resolves.toBeDefined() : expect(result).rejects.toEqual(rejected));
+  }
+});
+
+test("the error and one warning name the missing option `tenant`", async () => {
+  const warn = vi.fn();
+  const verifier = open(undefined, { warn });
+  await expect(verifier.verify(cases.tenants[0]!.token)).rejects.toThrow("option `tenant`");
+  await expect(verifier.verify(cases.tenants[0]!.token)).rejects.toEqual(rejected);
+  expect(warn.mock.calls).toEqual([[expect.stringContaining("option `tenant`")]]);
+});
+
+test.for([{ tenant: "" }, { tenant: [] }, { tenant: ["shop", ""] }])("an empty tenant is a mistake: %j", (options) => {
+  expect(() => open(undefined, options)).toThrow("set `tenant`");
 });
 
 test("the keys are read again after five minutes, and stay in use while no node answers", async () => {
