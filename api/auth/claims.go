@@ -148,9 +148,19 @@ func textClaim(claims jwt.MapClaims, name string, limit int) (string, error) {
 }
 
 // tenantClaim reads the optional claim with the tenant id. That may also be a number, or the only element of a list, as in
-// Keycloak's claim organization.
+// Keycloak's claim organization. With the organization's ID or attributes, that claim is an object with an object for each alias.
 func tenantClaim(claims jwt.MapClaims, name string) (string, error) {
 	value, _ := findClaim(claims, name)
+	if byAlias, ok := value.(map[string]any); ok {
+		var aliases []any
+		for alias, details := range byAlias {
+			if _, ok := details.(map[string]any); !ok { // or {"id":"acme"} would put everybody into the tenant "id"
+				return "", invalid("the claim %s is an object: name its field with the tenant, as in %s.id", name, name)
+			}
+			aliases = append(aliases, alias)
+		}
+		value = aliases
+	}
 	if list, ok := value.([]any); ok {
 		if len(list) == 0 {
 			return "", nil

@@ -61,3 +61,25 @@ func TestLoginAuth_KeepsAnUnknownTime(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestTenantClaim_TakesKeycloaksOnlyOrganization(t *testing.T) {
+	for claim, want := range map[string]string{
+		`["acme"]`:                   "acme",
+		`{"acme":{"id":"42c3e46f"}}`: "acme",
+		`{"acme":{}}`:                "acme",
+		`{}`:                         "",
+		`{"acme":{},"globex":{}}`:    "rejected",
+		`{"id":"acme"}`:              "rejected",
+		`{"a\nb":{}}`:                "rejected",
+	} {
+		var value any
+		must.Do(t, json.Unmarshal([]byte(claim), &value))
+		got, err := tenantClaim(jwt.MapClaims{"organization": value}, "organization")
+		if err != nil {
+			got = "rejected"
+		}
+		if got != want {
+			t.Errorf("%s: got %q (%v), want %q", claim, got, err, want)
+		}
+	}
+}
