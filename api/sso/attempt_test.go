@@ -34,7 +34,7 @@ func TestBegin_ForcesEntrasLoginOnlyByPrompt(t *testing.T) {
 }
 
 func TestPrompt_KeepsTheConfiguredValueWherePossible(t *testing.T) {
-	const entra = "https://login.microsoftonline.com/tenant/v2.0"
+	const entra, google = "https://login.microsoftonline.com/tenant/v2.0", "https://accounts.google.com"
 	for _, test := range []struct {
 		issuer, configured string
 		begun              Attempt
@@ -45,6 +45,11 @@ func TestPrompt_KeepsTheConfiguredValueWherePossible(t *testing.T) {
 		{"", "consent", Attempt{Fresh: true, Choose: true}, "login consent"},
 		{entra, "", Attempt{LoggedOut: true, Choose: true}, "login"},
 		{"", "login consent", Attempt{LoggedOut: true, Choose: true}, "login select_account consent"},
+		{google, "", Attempt{}, ""},
+		{google, "", Attempt{LoggedOut: true}, "select_account"},
+		{google, "consent", Attempt{LoggedOut: true, Choose: true}, "select_account consent"},
+		{google, "", Attempt{LoggedOut: true, Fresh: true}, "select_account"},
+		{"", "", Attempt{LoggedOut: true}, "login"},
 		{"", "login", Attempt{Fresh: true}, "login"},
 		{"", "none", Attempt{Fresh: true}, "login"},
 		{"", "consent", Attempt{Silent: true}, "none"},
