@@ -129,6 +129,12 @@ func (s *Sessions) keep(w http.ResponseWriter, v *requestState, user *holdfast.U
 
 // SignOut ends the session. If this fails, the browser keeps its cookies, because the token would still be valid.
 func (s *Sessions) SignOut(w http.ResponseWriter, r *http.Request) error {
+	if v := visitOf(r); v.withheld != "" {
+		if err := s.hf.Session(v.withheld, v.context...).Revoke(r.Context()); err != nil {
+			return err
+		}
+		v.setLate(false)
+	}
 	if err := s.User(r).Revoke(r.Context()); err != nil {
 		return err
 	}

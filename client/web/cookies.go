@@ -18,7 +18,8 @@ const (
 
 	hostPrefix   = "__Host-"
 	securePrefix = "__Secure-"
-	indexSuffix  = "-index" // suffix of the index cookie's name
+	indexSuffix  = "-index"  // suffix of the index cookie's name
+	actingSuffix = "-acting" // suffix of the cookie in which a JavaScript frontend keeps an impersonation
 )
 
 // maxOtherTokens limits how many additional sessions one logout ends, because each costs a write.
@@ -137,6 +138,15 @@ func (c cookies) token(r *http.Request) (token string, more bool) {
 		}
 	}
 	return newestToken(slices.Concat(former, own)), true
+}
+
+// isActing reports whether the browser has the cookie of an impersonation. The token cookie is then the staff member's.
+func (c cookies) isActing(r *http.Request) bool {
+	sent := r.CookiesNamed(c.Name + actingSuffix)
+	if c.FormerName != "" {
+		sent = append(sent, r.CookiesNamed(c.FormerName+actingSuffix)...)
+	}
+	return slices.ContainsFunc(sent, func(cookie *http.Cookie) bool { return cookie.Value != "" })
 }
 
 // newestToken returns the token of the newest session in these cookies, or "".

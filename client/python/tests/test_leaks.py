@@ -79,6 +79,22 @@ class SocketTests(unittest.TestCase):
             current_session.log_out()
             self.assertEqual(current_session.update({"n": 2}).data, {"n": 2})  # a guest has no login to lose
 
+    def test_only_the_sites_own_sockets_get_the_session(self) -> None:
+        app = flask.Flask("shop")
+        SessionManager(app, Site(connect(), insecure_cookies=True, trusted_origins=["https://admin.example"]))
+        cookie = f"holdfast={connect().sessions.create('ada').token}"
+
+        def user(**headers: str) -> Any:
+            with app.test_request_context(headers={"Cookie": cookie, **headers}):
+                vars(flask.request)["sid"] = "socket"  # its handshake is a plain GET if it polls
+                return current_session.user_id
+
+        self.assertEqual([user(), user(Origin="http://localhost"), user(Origin="https://admin.example")], ["ada"] * 3)
+        with self.assertLogs("holdfast_client", "WARNING") as log:
+            self.assertEqual([user(Origin="https://blog.example"), user(Origin="null")], [None, None])
+        self.assertEqual(["trusted_origins" in line for line in log.output], [True])
+        self.assertIsNone(user(Cookie=cookie + "; holdfast-acting=ended"))
+
     def test_each_event_sees_a_logout(self) -> None:
         app, sessions = flask.Flask("shop"), connect().sessions
         SessionManager(app, Site(connect(), insecure_cookies=True))

@@ -85,6 +85,19 @@ class FastAPITests(unittest.TestCase):
         browser.address = self.start(trusted_origins=[evil])
         self.assertEqual(browser.ask("PATCH", "/data", {"n": 1}, Origin=evil).status, 200)
 
+    def test_a_write_with_an_impersonations_cookie_is_not_the_staff_members(self) -> None:
+        for ending in ("/logout", f"/login/{next(users)}"):
+            staff = next(users)
+            browser = self.logged_in(staff)
+            token, browser.cookies["holdfast-acting"] = browser.cookies["holdfast"], "ended"
+            self.assertEqual(browser.post("/refresh").status, 401)
+            self.assertEqual(browser.get("/account", Sec_WebSocket_Key="x").status, 401)
+            self.assertNotIn("Set-Cookie", browser.ask("PATCH", "/data", {"n": 1}).headers)
+            self.assertEqual(browser.get("/").json, {"user": staff, "data": {}})
+            self.assertEqual(browser.post(ending, {}).status, 200)
+            self.assertEqual(browser.get("/account").status, 401 if ending == "/logout" else 200)
+            self.assertEqual(Browser(self.address, holdfast=token).get("/account").status, 401)
+
     def test_a_page_in_a_frame_on_another_site_has_partitioned_cookies(self) -> None:
         cookie = CookieSettings("__Host-shop", samesite="None", former_name="holdfast", partitioned=True)
         browser, user = Browser(self.start(insecure_cookies=False, cookie=cookie)), next(users)

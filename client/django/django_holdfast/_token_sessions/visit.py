@@ -12,11 +12,12 @@ from .._site import guards
 from .._site.conf import setting
 from .._site.requests import authorization, plain, state_of
 from ..client import HoldfastError
-from ..client.browser.cookies import session_id
+from ..client.browser.cookies import ACTING_WARNING, session_id
 from ..client.errors import is_outage
 from ..client.pasted import pasted_id, pasted_key
+from ..client.transport import warn_once
 from ..models import AnySession, UserSession
-from . import cookies
+from . import cookies, origins
 from .operations import TOKEN
 
 Validate = Callable[..., Optional[UserSession]]  # SessionService.validate_session
@@ -40,6 +41,7 @@ class _Visit:
     # The token's cookie in the response.
     changes_cookie = False
     cookie: UserSession | None = None
+    forgets_acting = False  # whether it deletes the cookie of an impersonation that has ended
 
 
 class Visit:
@@ -87,6 +89,17 @@ class Visit:
         acting = cookies.acting(self._request)
         return bool(acting) and self.token() == (acting, True)
 
+    @property
+    def is_withheld(self) -> bool:
+        """Whether this is a write with the cookie of an impersonation that Django doesn't follow. The token is the
+        staff member's, so it gives the request no session. A login or logout still ends its session.
+        """
+        request = self._request
+        if setting("SHARED_SESSIONS") or not cookies.sent_acting(request) or not origins.is_write(request):
+            return False
+        token, from_cookie = self.token()
+        return bool(token) and from_cookie
+
     def stop_acting(self) -> None:
         """Makes the rest of the request use the staff member's own cookie."""
         if self.is_acting:
@@ -115,10 +128,15 @@ class Visit:
         token, from_cookie = self.token()
         if session and from_cookie and session.token != token:  # an imported token was exchanged for a new one
             self.rotated(session)
-        if session is None and self.is_acting:
-            self.logged_out()
         self._request.user_session = session
         return session
+
+    def put_back(self) -> None:
+        """Makes a session that was read count as unused, as after ``read_ahead``."""
+        request = plain(self._request)
+        if "user_session" in vars(request) and not self.changes_cookie:
+            self._state.found = vars(request).pop("user_session"), None
+        guards.note_token(request, False)
 
     def read_ahead(self, validate: Validate) -> None:
         """Reads the session for a view that can't wait for the cluster. The view may be public, and may need no
@@ -142,6 +160,9 @@ class Visit:
 
     def _find(self, validate: Validate) -> tuple[UserSession | None, Exception | None]:
         """Returns the session, or the error during an outage."""
+        if self.is_withheld:
+            warn_once(ACTING_WARNING)
+            return None, None
         token, _ = self.token()
         try:
             session = validate(token, request=self._request) if token else None
@@ -150,8 +171,9 @@ class Visit:
                 raise
             return None, error
         # After an impersonation, only reads fall back to the staff member, because a write was meant for the customer's
-        # account. Reads keep the cookie, or a page that polls would let that write through.
-        if session is None and self.is_acting and self._request.method in ("GET", "HEAD", "OPTIONS"):
+        # account. Only a navigation deletes the cookie: any other request leaves the customer's forms on the screen.
+        if session is None and self.is_acting and not origins.is_write(self._request):
+            self._state.forgets_acting = origins.is_navigation(self._request)
             self.stop_acting()
             return self._find(validate)
         return session, None
@@ -238,6 +260,11 @@ class Visit:
     def changes_cookie(self) -> bool:
         """Whether the response sets or deletes the token's cookie."""
         return self._state.changes_cookie
+
+    @property
+    def forgets_acting(self) -> bool:
+        """Whether the response deletes the cookie of an impersonation that has ended."""
+        return self._state.forgets_acting
 
     @property
     def cookie(self) -> UserSession | None:

@@ -5,6 +5,11 @@ from typing import Iterable, List, NamedTuple, Optional
 
 MOST_OTHERS = 8  # a logout ends the session of the preferred cookie, and those of at most this many others
 
+ACTING_WARNING = (
+    "a write with the cookie of an impersonation got no session: end the impersonation, and reload a page of the "
+    "frontend that began it"
+)
+
 _SESSION_ID = re.compile(r"hfs_([\da-f-]{36})\.", re.ASCII)
 
 
@@ -30,6 +35,10 @@ class CookieSettings(NamedTuple):
         if not (self.max_age >= 0 if remember is None else remember) and seconds > 0:
             return None
         return min(seconds, self.max_age) if self.max_age > 0 else seconds
+
+    def for_acting(self) -> "CookieSettings":
+        """Returns the settings of the second cookie, in which the JavaScript packages keep an impersonation."""
+        return self._replace(name=self.name + "-acting", former_name=self.former_name and self.former_name + "-acting")
 
 
 def default_name(secure: bool) -> str:
