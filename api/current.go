@@ -161,13 +161,17 @@ func (s *Server) refresh(c *request.Call) error {
 	return s.respondToRefresh(c, &refreshed)
 }
 
-// respondToRefresh sends the session, and its new token if there is one.
+// respondToRefresh sends the session, and its new token if there is one. A token that came in the HttpOnly cookie is
+// replaced only there, because scripts can read the body.
 func (s *Server) respondToRefresh(c *request.Call, refreshed *session.Refreshed) error {
 	text := ""
 	if refreshed.Token != nil {
 		text = refreshed.Token.Reveal()
 		// The cookie lasts for the rest of the session's absolute lifetime.
 		c.SetToken(text, refreshed.Session.AbsoluteExpiresAt.Sub(refreshed.Now), refreshed.Session.Remember)
+	}
+	if c.Caller.FromCookie() {
+		text = ""
 	}
 	c.ReportWrite(refreshed.Index)
 	return s.respondWithSession(c, http.StatusOK, &refreshed.View, text, true)

@@ -225,7 +225,7 @@ func TestRefresh_RotatesOnRequest(t *testing.T) {
 	}
 	n.Sessions.Pass(session.RotationGrace)
 	a := n.Do("POST", "/api/sessions/refresh/", `{"rotate":true}`, AsCookie(old)).Want(200).WantMember("session.id", id)
-	rotated := a.Text("token")
+	rotated := tokenInCookieOnly(t, a)
 	if rotated == old || !strings.HasPrefix(rotated, "hfs_"+id+".") {
 		t.Fatalf("the new token is %q", a.Body)
 	}

@@ -1,12 +1,22 @@
 package api_test
 
 import (
+	"net/http"
 	"testing"
 	"time"
 
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 	"github.com/holdfastdb/holdfast/session"
 )
+
+// tokenInCookieOnly returns the token that a response sets as a cookie, and checks that scripts can't read it.
+func tokenInCookieOnly(t *testing.T, a Response) string {
+	t.Helper()
+	if a.Get("token") != nil {
+		t.Error("the body has a token, although the request had its own in the cookie")
+	}
+	return Must(http.ParseSetCookie(a.Header.Get("Set-Cookie"))).Value
+}
 
 func TestStepUp_RequiresNewerLoginOfSameUser(t *testing.T) {
 	n := NewNode(t, nil)
@@ -16,13 +26,13 @@ func TestStepUp_RequiresNewerLoginOfSameUser(t *testing.T) {
 
 	fresh := n.JWT("u1", map[string]any{"auth_time": ago(time.Minute), "acr": "aal2", "amr": []string{"pwd", "otp"}})
 	a := n.Do("POST", "/api/sessions/step-up/", "", Bearer(fresh), AsCookie(old)).Want(200)
-	next := a.Text("token")
+	next := tokenInCookieOnly(t, a)
 	a.WantMember("session.id", id).WantMember("session.auth.acr", "aal2").WantMember("session.auth.time", "2026-03-01T11:59:00.000Z")
 	if amr := a.Get("session.auth.amr").([]any); len(amr) != 2 || amr[1] != "otp" {
 		t.Errorf("amr is %v", amr)
 	}
-	if next == old || len(a.Header["Set-Cookie"]) == 0 {
-		t.Errorf("the new token is %v in the body, and the cookies are %d", next != old, len(a.Header["Set-Cookie"]))
+	if next == old {
+		t.Error("the token hasn't changed")
 	}
 	n.Do("GET", "/api/sessions/current/", "", Token(next)).Want(200).WantMember("session.auth.acr", "aal2")
 

@@ -57,12 +57,18 @@ func (s *Server) Check(c *request.Call) error {
 	if req.need.preflight && isPreflight(c.Request.Header, req.method) {
 		return s.sendIdentity(c, new(session.Session), "", "")
 	}
-	err = s.checkSession(c, &req)
-	if !errors.Is(err, session.ErrSessionInvalid) && !errors.Is(err, session.ErrNoTokens) {
-		return err
+	isActing := req.isWrite(c) && c.HasActingCookie()
+	if !isActing {
+		err = s.checkSession(c, &req)
+		if !errors.Is(err, session.ErrSessionInvalid) && !errors.Is(err, session.ErrNoTokens) {
+			return err
+		}
 	}
 	if token := bearerToken(c.Request.Header); req.need.bearer && token != "" {
 		return s.checkBearer(c, &req, token)
+	}
+	if isActing {
+		return request.ErrActing
 	}
 	return s.demandLogin(c, &req)
 }
@@ -143,14 +149,15 @@ func isPreflight(h http.Header, method string) bool {
 		!slices.ContainsFunc([]string{"Content-Type", "X-Http-Method-Override", "X-Http-Method", "X-Method-Override"}, has)
 }
 
-// rejectCrossSite rejects a write that a page of another origin has sent. A WebSocket counts as one, because any page can open it
-// with the user's cookies.
+// isWrite reports whether the visitor's request is a write or opens a WebSocket.
+func (r *checkRequest) isWrite(c *request.Call) bool {
+	return request.IsWrite(strings.ToUpper(r.method), c.Request.Header)
+}
+
+// rejectCrossSite rejects a write that a page of another origin has sent.
 func (s *Server) rejectCrossSite(c *request.Call, r *checkRequest) error {
-	visitor := http.Request{Method: strings.ToUpper(r.method), Host: r.host, Header: c.Request.Header, URL: c.Request.URL}
-	if c.Request.Header["Sec-Websocket-Key"] != nil || c.Request.Header["Sec-Websocket-Version"] != nil {
-		visitor.Method = http.MethodPost
-	}
-	if c.Request.Header.Get("Origin") != r.app.Origin && c.IsCrossOrigin(&visitor) {
+	visitor := http.Request{Method: http.MethodPost, Host: r.host, Header: c.Request.Header, URL: c.Request.URL}
+	if r.isWrite(c) && c.Request.Header.Get("Origin") != r.app.Origin && c.IsCrossOrigin(&visitor) {
 		return session.ErrCrossOrigin.With("A page of another site sent this request. To allow that, an operator can add the site to --trusted-origins.")
 	}
 	return nil

@@ -543,3 +543,19 @@ func TestParseApps_RejectsWhatCannotWork(t *testing.T) {
 		}
 	}
 }
+
+func TestCheck_ActingCookieGivesWritesNoSession(t *testing.T) {
+	staff := newSite(t, nil).loggedIn("ada")
+	check := func(method string, headers ...string) Response {
+		return staff.send("GET", "/auth/check?app=wiki", append(headers, "X-Forwarded-Uri: /", "X-Forwarded-Method: "+method)...)
+	}
+	check("POST").Want(200)
+	staff.cookies["__Host-holdfast-acting"] = "ended"
+	check("POST").WantCode(401, "session_invalid").Has("impersonation")
+	check("GET", "Sec-WebSocket-Key: x").WantCode(401, "session_invalid")
+	Same(t, "", check("GET").Want(200).Header.Get("Cookie"))
+	token := staff.token()
+	staff.send("POST", "/auth/logout").Want(200)
+	staff.cookies["__Host-holdfast"] = token
+	check("GET").Want(401)
+}

@@ -3,6 +3,8 @@ package request
 import (
 	"bytes"
 	"iter"
+	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -30,6 +32,8 @@ type cookieJar struct {
 	special bool
 	// deletions are Set-Cookie lines that delete token cookies set under another configuration.
 	deletions []string
+	// acting are the names of the cookie in which a JavaScript frontend keeps an impersonation.
+	acting []string
 }
 
 // newCookieJar returns the cookie names and attributes for a configuration. The prefix __Host- makes a browser require
@@ -55,10 +59,12 @@ func newCookieJar(k Cookie, insecure bool) cookieJar {
 		ofHost: hasPrefixFold(k.Name, hostPrefix), special: own != ofHost,
 	}
 	j.uniqueNames = j.ofHost && !k.Partitioned
+	j.acting = []string{k.Name + actingSuffix}
 	if j.special {
 		j.deletions = append(j.deletions, cookieLine(k.Name, "", 0, ofHost))
 	}
 	if k.FormerName != "" {
+		j.acting = append(j.acting, k.FormerName+actingSuffix)
 		j.deletions = append(j.deletions, cookieLine(k.FormerName, "", 0, ofHost))
 		isShared := k.Domain != "" || k.Path != "/"
 		if j.special && !(isShared && hasPrefixFold(k.FormerName, hostPrefix)) {
@@ -73,6 +79,9 @@ const partitioned = "; Partitioned"
 
 // indexSuffix is appended to the token cookie's name to form the index cookie's name.
 const indexSuffix = "-index"
+
+// actingSuffix does the same for the cookie of an impersonation.
+const actingSuffix = "-acting"
 
 func (j *cookieJar) line(name, value string, maxAge int64) string {
 	return cookieLine(name, value, maxAge, j.attributes)
@@ -249,7 +258,23 @@ func (c *Call) sentTwice(name string, count int) error {
 // IsOwnCookie reports whether a cookie has a session's token or index.
 func (c *Call) IsOwnCookie(name string) bool {
 	jar := &c.node.cookies
-	return name == jar.token || name == jar.index || name == jar.formerToken && name != ""
+	return name == jar.token || name == jar.index || name == jar.formerToken && name != "" || slices.Contains(jar.acting, name)
+}
+
+// HasActingCookie reports whether the browser has the cookie in which a JavaScript frontend keeps an impersonation. The
+// token cookie is then the staff member's, while a write was meant for the user's account.
+func (c *Call) HasActingCookie() bool {
+	return slices.ContainsFunc(c.node.cookies.acting, func(name string) bool {
+		value, _ := cookie(c.Request.Header[HeaderCookie], name)
+		return value != ""
+	})
+}
+
+// IsWrite reports whether a browser's request may change something. A WebSocket's handshake counts, because its page
+// can send messages with the user's session.
+func IsWrite(method string, h http.Header) bool {
+	isRead := method == http.MethodGet || method == http.MethodHead || method == http.MethodOptions
+	return !isRead || h["Sec-Websocket-Key"] != nil || h["Sec-Websocket-Version"] != nil
 }
 
 // CookieConsistency is like Consistency, but reads only the cookie. It ignores an invalid one, because a proxy's check can't delete it.

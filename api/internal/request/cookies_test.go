@@ -287,3 +287,25 @@ func TestRemember_DecidesTheLifetimeOfEveryTokensCookie(t *testing.T) {
 		}
 	}
 }
+
+func TestActingCookie_WriteIsNotTheStaffMembers(t *testing.T) {
+	const current = "/api/sessions/current/"
+	for _, name := range []string{"login-acting", "holdfast-acting"} {
+		n := NewNode(t, func(c *api.Config) { c.Cookie = api.Cookie{Name: "login", FormerName: "holdfast"} })
+		staff, _ := n.Login(`{"user_id":"staff"}`)
+		cookies := "Cookie: login=" + staff + "; " + name + "=ended"
+		n.Do("PATCH", current, `{"theme":"dark"}`, cookies).WantCode(401, "session_invalid").Has("impersonation")
+		for _, path := range []string{"/api/sessions/refresh/", "/api/sessions/invalidate-all/", "/api/tokens/"} {
+			n.Do("POST", path, "", cookies).WantCode(401, "session_invalid")
+		}
+		n.Do("GET", current, "", cookies).Want(200).WantMember("session.user_id", "staff")
+		n.Do("POST", "/api/sessions/refresh/", "", cookies, Token(staff)).Want(200)
+		n.Do("POST", "/api/sessions/refresh/", "", strings.TrimSuffix(cookies, "ended")).Want(200)
+		n.Do("DELETE", current, "", cookies).Want(204)
+		n.Do("GET", current, "", Token(staff)).Want(401)
+
+		staff, _ = n.Login(`{"user_id":"staff"}`)
+		n.Do("POST", "/api/sessions/create/", "", Bearer(n.JWT("staff", nil)), "Cookie: login="+staff+"; "+name+"=ended").Want(201)
+		n.Do("GET", current, "", Token(staff)).Want(401)
+	}
+}
