@@ -50,7 +50,7 @@ test("sessionHeaders selects the same session as auth", async () => {
   expect(await headers()).toEqual({ "User-Agent": "Firefox/150.0", "X-Forwarded-For": "192.0.2.7" });
 });
 
-test("after an impersonation has ended, one write gets no session instead of the staff member's", async () => {
+test("after an impersonation has ended, writes get no session instead of the staff member's", async () => {
   const twin = createTwin();
   const sessions = createHoldfast({ client: twin });
   const headers = { origin: "https://shop.example", "sec-fetch-site": "same-origin" };
@@ -62,18 +62,40 @@ test("after an impersonation has ended, one write gets no session instead of the
   const cookie = [...browser.cookies.values()].map(({ name, value }) => `${name}=${value}`).join("; ");
   const post = (accept = "*/*") =>
     new NextRequest("https://shop.example/pay", { method: "POST", headers: { ...headers, cookie, accept } });
-  expect((await sessions.userProxy(post())).status, "only the action can delete the cookie").toBe(200);
+  expect((await sessions.userProxy(post())).status, "the write is left to its route").toBe(200);
   for (const [accept, status] of [["*/*", 401], ["text/html", 303]] as const) {
     const guarded = await sessions.refuseImpersonation(() => new Response())(post(accept));
-    expect([guarded.status, guarded.headers.get("set-cookie")]).toEqual([status, expect.stringContaining("-acting=;")]);
+    expect([guarded.status, guarded.headers.get("set-cookie")]).toEqual([status, expect.stringContaining("Max-Age=10;")]);
   }
+  const load = async (mode: string): Promise<string | null> => {
+    const request = new NextRequest("https://shop.example/pay", { headers: { cookie, "sec-fetch-mode": mode } });
+    return (await sessions.strictProxy(request)).headers.get("set-cookie");
+  };
+  expect([await load("cors"), await load("navigate")]).toEqual([null, expect.stringContaining("-acting=;")]);
 
   await browser.act(async () => {
     expect(await sessions.auth()).toBeNull();
     expect(await sessions.sessionHeaders()).not.toHaveProperty("Authorization");
     await expect(sessions.updateSession({ theme: "dark" })).rejects.toMatchObject({ status: 401 });
   });
+  expect(await browser.act(() => sessions.auth()), "a second click").toBeNull();
+  expect(browser.cookies.get("__Host-holdfast-acting")?.maxAge, "no page can delete the cookie").toBe(10);
+  await browser.fetch(sessions.handlers.GET);
   expect(await browser.act(() => sessions.auth())).toMatchObject({ user_id: "ada" });
+});
+
+test("a bare route handler rejects another origin's form, unless it passes anyOrigin", async () => {
+  const { auth, signIn, updateSession } = createHoldfast({ client: createTwin() });
+  const form = { ...link, origin: "null", "content-length": "3" };
+  const browser = new Browser(form);
+  await expect(browser.act(() => signIn({ user_id: "ada" }))).rejects.toThrow("{ anyOrigin: true }");
+  await browser.act(async () => {
+    await signIn({ user_id: "ada" }, { anyOrigin: true });
+    await updateSession({ plan: "pro" });
+  });
+  expect(await browser.act(() => auth({ anyOrigin: true }))).toMatchObject({ data: { plan: "pro" } });
+  await expect(browser.act(() => auth())).rejects.toMatchObject({ code: "cross_origin" });
+  expect(await new Browser({ ...form, "next-action": "7" }).act(() => auth()), "Next.js checks actions").toBeNull();
 });
 
 test.each([undefined, "strong"] as const)("consistency %s applies to every check of the session", async (consistency) => {

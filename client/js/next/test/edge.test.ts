@@ -29,8 +29,9 @@ async function visit() {
   for (const { name, value, maxAge } of response.cookies.getAll()) {
     maxAge === 0 ? cookies.delete(name) : cookies.set(name, value);
   }
-  const stored = response.headers.has("set-cookie") ? "private, no-store" : null;
-  expect(response.headers.get("cache-control"), "a shared cache must not store the cookie").toBe(stored);
+  if (!response.ok) return response.status;
+  const stored = cookie ? "private, no-store" : null;
+  expect(response.headers.get("cache-control"), "a shared cache must not store a user's response").toBe(stored);
   const passed = response.headers.get("x-middleware-request-cookie") ?? cookie;
   return tokens.tokenAuth(new Request("https://shop.example/edge", { headers: { cookie: passed } }));
 }
@@ -86,9 +87,25 @@ test("while no node answers, the token stays in use, and nobody is taken for sig
   twin.outage = true;
   expect(await visit()).toMatchObject({ sub: "ada" });
   vi.advanceTimersByTime(110_000);
-  await expect(visit()).rejects.toMatchObject({ name: "UnavailableError", code: "token_missing" });
+  expect(await visit()).toBe(503);
   twin.outage = false;
   expect(await visit()).toMatchObject({ sub: "ada" });
+});
+
+test("both functions reject another origin's write", async () => {
+  const headers = { origin: "https://blog.shop.example", "sec-fetch-site": "same-site" };
+  const request = new NextRequest("https://shop.example/edge", { method: "POST", headers });
+  expect((await tokens.tokenProxy(request)).status).toBe(403);
+  await expect(tokens.tokenAuth(request)).rejects.toMatchObject({ code: "cross_origin" });
+});
+
+test("the option tenant selects the sessions, and the error names it", async () => {
+  const options = { audience: "shop", fetch: twin.fetch, key: twin.key, addresses: "http://twin.invalid" };
+  cookies.set("__Host-holdfast", (await twin.create({ user_id: "ada", tenant_id: "north" })).token);
+  tokens = createTokens({ ...options, tenant: "north" });
+  expect(await visit()).toMatchObject({ sub: "ada" });
+  tokens = createTokens({ ...options, tenant: "south" });
+  await expect(visit()).rejects.toThrow("the option `tenant`");
 });
 
 test("an edge runtime needs no service key", async () => {

@@ -63,6 +63,19 @@ test("updateUser also works where there is no answer that could hold its index: 
   expect(await updateUser("ada", { plan: "free" })).toMatchObject({ updated: 1 });
 });
 
+test("withRequest throws its errors on, and gives the 500 of Next.js their status", async () => {
+  const twin = createTwin();
+  const { withRequest, signIn } = createHoldfast({ client: twin });
+  twin.outage = true;
+  const ask = (work: () => Promise<unknown>, status: number): Promise<number> =>
+    new Visitor().ask((request, response) =>
+      withRequest(request, response, work).catch(() => Object.assign(response, { statusCode: status }).end()),
+    );
+  expect(await ask(() => signIn({}), 500)).toBe(503);
+  expect(await ask(() => signIn({}), 200), "the application has handled the error").toBe(200);
+  expect(await ask(() => Promise.reject(new Error("a bug")), 500)).toBe(500);
+});
+
 test("the functions reject another origin's write, unless it's trusted", async () => {
   const headers = { host: "shop.example", origin: "https://id.example", "sec-fetch-site": "cross-site" };
   const logIn = (method: string, trustedOrigins?: string[]) => {

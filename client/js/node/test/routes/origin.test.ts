@@ -2,7 +2,7 @@ import { createHoldfast } from "@holdfast/node/routes";
 import { createTwin } from "@holdfast/node/testing";
 import { IncomingMessage } from "node:http";
 import { Socket } from "node:net";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { isCrossOrigin } from "../../src/adapter/origin.js";
 
 const shop = "https://shop.example";
@@ -36,4 +36,56 @@ test("the functions reject another origin's write by default, until it's trusted
   delete headers["origin"];
   delete headers["sec-fetch-site"];
   expect(await logIn()).toMatchObject({ user_id: "ada" });
+});
+
+const from = (origin: string, headers: Record<string, string> = {}, method = "POST"): Request =>
+  new Request(shop, { method, headers: { origin, ...headers } });
+
+test("anyOrigin lets a callback with Origin: null through, for that request only", async () => {
+  const { auth, signIn, updateSession, visit } = createHoldfast({ client: createTwin() });
+  const callback = from("null");
+  await expect(signIn(callback, new Headers(), { user_id: "ada" })).rejects.toThrow("{ anyOrigin: true }");
+  await signIn(callback, new Headers(), { user_id: "ada" }, { anyOrigin: true });
+  expect(await updateSession(callback, new Headers(), { plan: "pro" })).toMatchObject({ user_id: "ada" });
+  expect(await visit(from("null")).auth({ anyOrigin: true })).toBeNull();
+  await expect(auth(from("null"))).rejects.toMatchObject({ code: "cross_origin" });
+});
+
+test.each([
+  ["capacitor://localhost", true],
+  ["https://app.example", true],
+  ["ionic://localhost", false],
+  ["capacitor://other", false],
+  ["null", false],
+])("with an app's own scheme in trustedOrigins, %s may write: %s", async (origin, passes) => {
+  const trustedOrigins = ["capacitor://localhost/", "https://App.example:443"];
+  const { auth } = createHoldfast({ client: createTwin(), trustedOrigins });
+  expect(await auth(from(origin)).catch((error) => error.code)).toBe(passes ? null : "cross_origin");
+});
+
+test.each(["null", "file://", "capacitor://*", "app.example"])("trustedOrigins rejects %s", (origin) => {
+  expect(() => createHoldfast({ client: createTwin(), trustedOrigins: [origin] })).toThrow("must be a list such as");
+});
+
+test("another origin's WebSocket gets no session, and one warning", async () => {
+  const [client, warn] = [createTwin(), vi.fn()];
+  const { auth } = createHoldfast({ client, warn, trustedOrigins: ["https://app.example"] });
+  const headers = { upgrade: "websocket", cookie: `__Host-holdfast=${(await client.create({ user_id: "ada" })).token}` };
+  const users = [];
+  for (const origin of [shop, "https://app.example", "https://blog.shop.example", "null"]) {
+    users.push((await auth(from(origin, headers, "GET")))?.user_id);
+  }
+  expect(users).toEqual(["ada", "ada", undefined, undefined]);
+  expect(warn.mock.calls).toEqual([[expect.stringContaining("trustedOrigins")]]);
+});
+
+test("after an impersonation has ended, a write warns once how staff gets back", async () => {
+  const [client, warn] = [createTwin(), vi.fn()];
+  const { auth } = createHoldfast({ client, warn });
+  const staff = await client.create({ user_id: "ada" });
+  const { token } = await client.session(staff.token).impersonate({ user_id: "eve", reason: "ticket 7" });
+  await client.session(token).revoke();
+  const cookie = `__Host-holdfast=${staff.token}; __Host-holdfast-acting=${token}`;
+  expect([await auth(from(shop, { cookie })), await auth(from(shop, { cookie }))]).toEqual([null, null]);
+  expect(warn.mock.calls).toEqual([[expect.stringContaining("use visit")]]);
 });

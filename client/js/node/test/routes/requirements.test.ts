@@ -92,8 +92,12 @@ test.for([
   await twin.user("eve").revokeAll();
   expect(await get("/who"), "a read falls back").toMatchObject([200, { user: "ada" }, null]);
   expect(await (await browser.ask(site, shop + path, {})).text()).toEqual(body);
-  const next = await (await browser.ask(site, `${shop}/twice`, {})).json();
-  expect(next, "the next write is the staff member's").toMatchObject([{ user_id: "ada" }, { user_id: "ada" }]);
+  const write = async (): Promise<unknown> => (await browser.ask(site, `${shop}/twice`, {})).json();
+  if (body !== "") {
+    expect(await write(), "a second click has no session either").toEqual([null, null]);
+    await browser.ask(site, "https://shop.example/api/session");
+  }
+  expect(await write(), "the next write is the staff member's").toMatchObject([{ user_id: "ada" }, { user_id: "ada" }]);
   await post("/logout");
   expect((await twin.user("ada").sessions()).sessions).toEqual([]);
 });

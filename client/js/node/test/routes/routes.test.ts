@@ -209,8 +209,7 @@ test("a wrong service key does not look like a log out", async () => {
   const request = new Request(routes, { headers: { Cookie: `__Host-holdfast=${(await twin.create()).token}` } });
   const calls = [() => auth(request), () => signIn(request, new Headers(), {}), () => updateSession(request, new Headers(), {})];
   for (const call of calls) {
-    await expect(call()).rejects.toThrow("the cluster rejected this server: key_invalid");
-    await expect(call()).rejects.not.toHaveProperty("status");
+    await expect(call()).rejects.toMatchObject({ code: "key_invalid", status: 503, statusCode: 503, expose: false });
   }
   const over = updateSession(new Request(routes), new Headers(), {});
   await expect(over, "and a session that is over does").rejects.toMatchObject({ status: 401 });
