@@ -377,7 +377,7 @@ paths:
         With `{"rotate":true}`, the session also gets a new token, in the response and in the cookie. The old token stays valid for 30
         seconds, and every request that rotates it in that time gets the same new token. After that, using the old token revokes the
         session, because one of the two tokens must have been stolen. A token that is less than 30 seconds old isn't rotated, and the
-        response then has no `token`.
+        response then has no `token`. If the old token came in the cookie, the new one is only in the cookie, where scripts can't read it.
       x-codeSamples:
         - lang: Shell
           source: |
@@ -463,7 +463,7 @@ paths:
                 auth: {$ref: "#/components/schemas/Create/properties/auth"}
       responses:
         "200":
-          description: The session and its new token. The token is also set as a cookie, and cannot be read again.
+          description: The session and its new token. The token is also set as a cookie, and cannot be read again. If the old token came in the cookie, the body has no `token`.
           headers:
             ETag: {$ref: "#/components/headers/ETag"}
             Holdfast-Expires-In: {$ref: "#/components/headers/ExpiresIn"}
@@ -475,7 +475,7 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [token, session]
+                required: [session]
                 additionalProperties: false
                 properties:
                   token: {type: string, pattern: "^hfs_"}

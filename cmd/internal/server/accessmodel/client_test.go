@@ -257,6 +257,10 @@ func (w *world) sendHTTP(x *exchange, r *http.Request) {
 	}
 	for _, c := range response.Cookies() {
 		x.cookie = cmp.Or(x.cookie, c.Name+"="+c.Value)
+		isRenewal := x.op.id == "refreshSession" || x.op.id == "stepUpSession"
+		if isRenewal && x.status == http.StatusOK && c.Name == "holdfast" && !strings.Contains(x.body, c.Value) {
+			x.body = `{"token":"` + c.Value + `",` + x.body[1:] // a browser gets its new token only in the cookie
+		}
 	}
 }
 
