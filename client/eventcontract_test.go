@@ -54,14 +54,28 @@ func eventContract(t *testing.T, s subject) {
 	})
 	t.Run("of all users are for services, which stop when they like", func(t *testing.T) {
 		v := s.logIn(t, somebody(), nil)
-		about := holdfast.EventFilter{UserID: v.user}
-		created := must.Get(s.hf.History(ctx, holdfast.EventFilter{UserID: v.user, Type: holdfast.EventCreated}))(t).Events
+		about := holdfast.EventFilter{}.ForUser(v.user)
+		created := must.Get(s.hf.History(ctx, holdfast.EventFilter{Type: holdfast.EventCreated}.ForUser(v.user)))(t).Events
 		must.Get(s.hf.User(v.user).Update(ctx, object{"n": 1}))(t)
 		for event, err := range s.hf.Events(ctx, about, holdfast.After(created[0].ID)) {
 			if err != nil || event.Type != holdfast.EventUpdated || event.SessionID != v.id || event.Version != 2 {
 				t.Errorf("saw %+v, %v", event, err)
 			}
 			break
+		}
+	})
+	t.Run("of an empty ID are an error, and not everybody's", func(t *testing.T) {
+		s.logIn(t, somebody(), nil)
+		var all holdfast.EventFilter
+		for _, filter := range []holdfast.EventFilter{all.ForUser(""), all.ForSession(""), all.ForUser("").ForSession("a")} {
+			_, err := s.hf.History(ctx, filter)
+			wantError(t, err, &holdfast.Error{Code: holdfast.CodeInvalidRequest})
+			for _, err := range s.hf.Events(ctx, filter) {
+				wantError(t, err, &holdfast.Error{Code: holdfast.CodeInvalidRequest})
+			}
+		}
+		if len(must.Get(s.hf.History(ctx, all))(t).Events) == 0 {
+			t.Error("the zero filter matches no events")
 		}
 	})
 	t.Run("about logins are the history of the user", func(t *testing.T) {

@@ -53,24 +53,42 @@ type EventPage struct {
 	Next   string  `json:"next"`
 }
 
-// EventFilter selects events. Empty fields match all events, and a guest's UserID is empty. To show visitors their own
-// events, use UserSession.History.
+// EventFilter selects events. The zero value matches all events. To show visitors their own events, use
+// UserSession.History.
 type EventFilter struct {
-	UserID    string
-	SessionID string
-	Type      EventType
+	Type EventType // empty: all types
+
+	user, session string
+	err           error // set by an empty ID, which would otherwise match everybody's events
+}
+
+// ForUser returns a filter that also requires this user. Calls with it fail if the ID is empty, as a guest's is.
+func (f EventFilter) ForUser(id string) EventFilter {
+	if id == "" {
+		f.err = &Error{Code: CodeInvalidRequest, Detail: "the user ID is empty: check that the user is logged in"}
+	}
+	f.user = id
+	return f
+}
+
+// ForSession returns a filter that also requires this session. Calls with it fail if the ID is empty.
+func (f EventFilter) ForSession(id string) EventFilter {
+	if id == "" {
+		f.err = &Error{Code: CodeInvalidRequest, Detail: "the session ID is empty: omit ForSession to get the events of all sessions"}
+	}
+	f.session = pastedID(id)
+	return f
 }
 
 func (f EventFilter) pairs() []string {
-	session := f.SessionID
-	if session != "" {
-		session = pastedID(session)
-	}
-	return []string{"user_id", f.UserID, "session_id", session, "type", string(f.Type)}
+	return []string{"user_id", f.user, "session_id", f.session, "type", string(f.Type)}
 }
 
 // History returns the past events of all sessions. It needs a service key.
 func (c *Client) History(ctx context.Context, filter EventFilter, options ...Option) (*EventPage, error) {
+	if filter.err != nil {
+		return nil, filter.err
+	}
 	asker := c.service(options)
 	return decode[EventPage](asker.read(ctx, "", asker.terms.page("/api/events/", "after", filter.pairs()...), asker.terms))
 }
@@ -79,6 +97,9 @@ func (c *Client) History(ctx context.Context, filter EventFilter, options ...Opt
 // fails, the client continues on another node without missing or repeating an event. The iteration ends when ctx ends,
 // or after an error that is not temporary. It needs a service key.
 func (c *Client) Events(ctx context.Context, filter EventFilter, options ...Option) iter.Seq2[Event, error] {
+	if filter.err != nil {
+		return func(yield func(Event, error) bool) { yield(Event{}, filter.err) }
+	}
 	asker := c.service(options)
 	return asker.follow(ctx, query("/api/events/", filter.pairs()...), asker.terms)
 }

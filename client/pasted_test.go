@@ -79,8 +79,11 @@ func TestSessionID_AcceptsPastedText(t *testing.T) {
 				t.Errorf("%q: asked for %s, want %s", c.Text, r.URL.RequestURI(), want)
 			}
 		}
-		must.Get(hf.History(t.Context(), holdfast.EventFilter{SessionID: c.Text}))(t)
-		if got := s.sent[2].URL.Query().Get("session_id"); c.Text != "" && got != cmp.Or(c.ID, "none") {
+		if c.Text == "" { // ForSession rejects it
+			continue
+		}
+		must.Get(hf.History(t.Context(), holdfast.EventFilter{}.ForSession(c.Text)))(t)
+		if got := s.sent[2].URL.Query().Get("session_id"); got != cmp.Or(c.ID, "none") {
 			t.Errorf("%q: asked for the events of %q", c.Text, got)
 		}
 	}

@@ -101,7 +101,7 @@ func impersonationContract(t *testing.T, s subject) {
 		if own := must.Get(staff.Get(ctx))(t); own.Impersonator != nil {
 			t.Errorf("got %+v", own.Impersonator)
 		}
-		events := must.Get(s.hf.History(ctx, holdfast.EventFilter{SessionID: got.ID}))(t).Events
+		events := must.Get(s.hf.History(ctx, holdfast.EventFilter{}.ForSession(got.ID)))(t).Events
 		if len(events) == 0 || events[0].Impersonator == nil || *events[0].Impersonator != (holdfast.Impersonator{UserID: staff.user}) {
 			t.Errorf("got %+v", events)
 		}

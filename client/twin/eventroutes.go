@@ -27,7 +27,7 @@ func (c *call) followCurrent() (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	return c.follow(holdfast.EventFilter{SessionID: found.ID}, nameForOwner)
+	return c.follow(eventFilter{SessionID: found.ID}, nameForOwner)
 }
 
 func (c *call) ownEvents() (reply, error) {
@@ -36,16 +36,16 @@ func (c *call) ownEvents() (reply, error) {
 		return reply{}, err
 	}
 	if found.UserID == "" {
-		return c.events(holdfast.EventFilter{SessionID: found.ID})
+		return c.events(eventFilter{SessionID: found.ID})
 	}
-	return c.events(holdfast.EventFilter{UserID: found.UserID})
+	return c.events(eventFilter{UserID: found.UserID})
 }
 
 func (c *call) allEvents() (reply, error) {
 	if err := c.needService(); err != nil {
 		return reply{}, err
 	}
-	want := holdfast.EventFilter{UserID: c.FormValue("user_id"), SessionID: c.FormValue("session_id"), Type: holdfast.EventType(c.FormValue("type"))}
+	want := eventFilter{UserID: c.FormValue("user_id"), SessionID: c.FormValue("session_id"), Type: holdfast.EventType(c.FormValue("type"))}
 	if c.Header.Get("Accept") == "text/event-stream" {
 		return c.follow(want, func(is holdfast.EventType) holdfast.EventType { return is })
 	}
@@ -57,7 +57,7 @@ func (c *call) history() (reply, error) {
 		return reply{}, err
 	}
 	var shown holdfast.UserHistory
-	for _, e := range c.twin.log.after(place{}, holdfast.EventFilter{UserID: c.FormValue("user_id")}) {
+	for _, e := range c.twin.log.after(place{}, eventFilter{UserID: c.FormValue("user_id")}) {
 		if e.Device != nil && (e.Type != holdfast.EventRotated || e.Reason == "step_up") {
 			shown.Events = append(shown.Events, e.Event)
 		}
@@ -68,7 +68,7 @@ func (c *call) history() (reply, error) {
 	return reply{body: shown}, err
 }
 
-func (c *call) events(want holdfast.EventFilter) (reply, error) {
+func (c *call) events(want eventFilter) (reply, error) {
 	var after place
 	if text := c.FormValue("after"); text != "" {
 		var err error
@@ -115,7 +115,7 @@ func (s eventSender) send(format string, args ...any) error {
 }
 
 // follow sends Server-Sent Events until the client disconnects.
-func (c *call) follow(want holdfast.EventFilter, name func(holdfast.EventType) holdfast.EventType) (reply, error) {
+func (c *call) follow(want eventFilter, name func(holdfast.EventType) holdfast.EventType) (reply, error) {
 	after := c.twin.log.end()
 	if text := c.Header.Get("Last-Event-ID"); text != "" {
 		var err error

@@ -78,8 +78,14 @@ func (l *eventLog) record(what holdfast.EventType, about *session, reason string
 // end returns the position after all events.
 func (l *eventLog) end() place { return place{l.index, math.MaxUint32} }
 
+// eventFilter selects events. Empty fields match all events.
+type eventFilter struct {
+	UserID, SessionID string
+	Type              holdfast.EventType
+}
+
 // after returns the events after a position that match a filter.
-func (l *eventLog) after(p place, want holdfast.EventFilter) []event {
+func (l *eventLog) after(p place, want eventFilter) []event {
 	from, _ := slices.BinarySearchFunc(l.events, p, func(e event, p place) int { return cmp.Or(e.compare(p), -1) })
 	var found []event
 	for _, e := range l.events[from:] {
