@@ -68,7 +68,7 @@ func (s *Server) Check(c *request.Call) error {
 		return s.checkBearer(c, &req, token)
 	}
 	if isActing {
-		return request.ErrActing
+		return c.RejectActing()
 	}
 	return s.demandLogin(c, &req)
 }

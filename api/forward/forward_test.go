@@ -551,9 +551,9 @@ func TestCheck_ActingCookieGivesWritesNoSession(t *testing.T) {
 	}
 	check("POST").Want(200)
 	staff.cookies["__Host-holdfast-acting"] = "ended"
-	check("POST").WantCode(401, "session_invalid").Has("impersonation")
+	check("POST").WantCode(401, "session_invalid")
 	check("GET", "Sec-WebSocket-Key: x").WantCode(401, "session_invalid")
-	Same(t, "", check("GET").Want(200).Header.Get("Cookie"))
+	Same(t, "theme=dark", check("GET").Want(200).Header.Get("Cookie"))
 	token := staff.token()
 	staff.send("POST", "/auth/logout").Want(200)
 	staff.cookies["__Host-holdfast"] = token

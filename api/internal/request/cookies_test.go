@@ -294,7 +294,8 @@ func TestActingCookie_WriteIsNotTheStaffMembers(t *testing.T) {
 		n := NewNode(t, func(c *api.Config) { c.Cookie = api.Cookie{Name: "login", FormerName: "holdfast"} })
 		staff, _ := n.Login(`{"user_id":"staff"}`)
 		cookies := "Cookie: login=" + staff + "; " + name + "=ended"
-		n.Do("PATCH", current, `{"theme":"dark"}`, cookies).WantCode(401, "session_invalid").Has("impersonation")
+		n.Do("PATCH", current, `{"theme":"dark"}`, cookies).WantCode(401, "session_invalid")
+		Same(t, 1, strings.Count(n.Log.String(), "cookie of an impersonation"))
 		for _, path := range []string{"/api/sessions/refresh/", "/api/sessions/invalidate-all/", "/api/tokens/"} {
 			n.Do("POST", path, "", cookies).WantCode(401, "session_invalid")
 		}
