@@ -296,6 +296,42 @@ class LockTests(SimpleTestCase):
         self.assertEqual((cache.delete("job"), cache.delete_pattern("job"), cache.ttl("job")), (False, 0, 0))
         self.assertEqual(cache.delete_pattern("*:lock"), 1)
 
+    def test_a_lock_without_a_timeout_is_renewed_until_its_holder_is_done(self) -> None:
+        cache, touch = caches["default"], Items._touch
+        endings = {
+            "release": lambda held: held[0].release(),
+            "extend": lambda held: held[0].extend(600, replace_ttl=True),
+            "collected": list.clear,
+            "deleted": lambda _: cache.delete("job"),
+        }
+        for name, end in endings.items():
+            renewed, failures = threading.Event(), [UnavailableError("unreachable")]
+
+            def renew(*args: Any, renewed: Any = renewed, failures: Any = failures) -> bool:
+                if failures:
+                    raise failures.pop()
+                is_held = touch(*args)
+                if is_held and args[2] == 60:
+                    renewed.set()
+                return is_held
+
+            often = mock.patch("django_holdfast.locks._RENEW_EVERY", 0.01)
+            with self.subTest(name), often, mock.patch.object(Items, "_touch", renew), self.assertLogs("django_holdfast"):
+                held = [cache.lock("job", thread_local=True)]
+                held[0].acquire()
+                thread = held[0]._held.renewal.thread
+                self.assertTrue(thread.daemon and renewed.wait(60))
+                end(held)
+                thread.join(60)
+                self.assertFalse(thread.is_alive())
+                self.assertEqual(cache.ttl("job") > 60, name == "extend")
+                cache.delete("job")
+
+    def test_a_lock_with_a_timeout_is_not_renewed(self) -> None:
+        with mock.patch("django_holdfast.locks._Renewal") as renewal, caches["default"].lock("job", timeout=60) as lock:
+            lock.reacquire()
+        renewal.assert_not_called()
+
     def test_extensions_add_up(self) -> None:
         lock = caches["default"].lock("export", timeout=600)
         with lock, mock.patch.object(Items, "_touch", autospec=True, side_effect=Items._touch) as touch:
@@ -335,10 +371,10 @@ class LockTests(SimpleTestCase):
         lock.acquire()
         stored = cache.make_key("report") + ":lock"
         for renew, seconds in (
-            (lambda: None, 400 * 86400),
+            (lambda: None, 60),
             (lambda: lock.extend(100, replace_ttl=True), 100),
             (lambda: lock.extend(200), 300),
-            (lock.reacquire, 400 * 86400),
+            (lock.reacquire, 60),
         ):
             renew()
             self.assertAlmostEqual(cache.items.get(stored).ttl, seconds, delta=5)
