@@ -13,6 +13,7 @@ from django.contrib.auth import logout
 from django.contrib.sessions.backends.base import SessionBase
 from django.http import HttpRequest, HttpResponse
 from django.test import RequestFactory, TestCase, override_settings
+from django_holdfast._site.conf import get_holdfast
 from django_holdfast._token_sessions import operations
 from django_holdfast.client import UnavailableError
 from django_holdfast.middleware import SessionMiddleware
@@ -30,6 +31,10 @@ def write(request: HttpRequest) -> None:
     request.session["address"] = "1 Ada Lane"
 
 
+def key_of(request: HttpRequest) -> str | None:
+    return request.session.session_key
+
+
 class OwnerTests(TestCase):
     def setUp(self) -> None:
         self.ada, self.bob = new_user("ada"), new_user("bob")
@@ -44,6 +49,7 @@ class OwnerTests(TestCase):
         request.COOKIES = dict(self.cookies)
         response = SessionMiddleware(lambda request: results.append(action(request)) or HttpResponse())(request)
         self.assertEqual(response.status_code, 200)
+        self.response = response
         self.cookies.update({name: each.value for name, each in response.cookies.items()})
         return results[0]
 
@@ -130,8 +136,75 @@ class OwnerTests(TestCase):
         self.assertTrue(self.send(read))
         self.assertIsNone(self.send(read, HTTP_AUTHORIZATION=f"Session {frontend_login(self.bob.pk).token}"))
 
-    def test_the_session_can_be_pickled(self) -> None:
-        self.assertTrue(pickle.loads(self.send(lambda request: pickle.dumps(request.session)))["address"])
+    def test_a_request_without_the_token_sees_the_data_only_while_the_token_lives(self) -> None:
+        self.cookies = {}
+        self.send(write)
+        for _ in range(2):  # the owner logs in again, and no request of theirs changes the session
+            token = frontend_login(self.ada.pk).token
+            self.assertTrue(self.send(read, HTTP_AUTHORIZATION=f"Session {token}"))
+            self.assertTrue(self.send(read))
+            SessionService.invalidate_session(token)
+            self.assertIsNone(self.send(read))
+
+    def test_reading_saves_nothing_once_the_owner_is_noted(self) -> None:
+        self.cookies = {}
+        headers = [f"Session {token}" for token in (self.token, frontend_login(self.ada.pk).token)]
+        for header in headers:
+            self.send(write, HTTP_AUTHORIZATION=header)
+        transport = get_holdfast().transport
+        engine = import_module(settings.SESSION_ENGINE).SessionStore
+        for header in (*headers, ""):
+            counted = mock.patch.object(transport, "call", wraps=transport.call)
+            with mock.patch.object(engine, "save") as save, counted as call:
+                self.assertTrue(self.send(read, HTTP_AUTHORIZATION=header))
+            save.assert_not_called()
+            self.assertLessEqual(call.call_count, 2)
+
+    def test_the_owners_login_shows_a_hidden_session_unless_it_was_cleared(self) -> None:
+        def log_in(request: HttpRequest, first: Callable[[HttpRequest], Any]) -> str | None:
+            first(request)
+            SessionService.create_session(self.ada, request=request)
+            return read(request)
+
+        for first, is_seen in ((read, True), (key_of, True), (lambda request: request.session.clear(), False)):
+            self.cookies["holdfast"] = ""
+            self.assertEqual(bool(self.send(lambda request, first=first: log_in(request, first))), is_seen)
+
+    def test_only_the_owner_gets_the_key_and_reading_it_adds_no_header(self) -> None:
+        async def on_event_loop(request: HttpRequest) -> str | None:
+            return key_of(request)
+
+        bobs = frontend_login(self.bob.pk).token
+        for token, key in ((self.token, self.cookies["sessionid"]), ("", None), (bobs, None)):
+            self.cookies["holdfast"] = token
+            for view in (key_of, async_to_sync(on_event_loop)):
+                self.assertEqual(self.send(view), key)
+                self.assertEqual((list(self.response.headers), self.response.cookies), (["Content-Type"], {}))
+        self.send(lambda request: (key_of(request), read(request)))
+        self.assertIn("Authorization", self.response["Vary"])
+
+    def test_the_next_user_clears_a_session_of_their_own(self) -> None:
+        self.cookies["holdfast"] = frontend_login(self.bob.pk).token
+        self.assertIsNone(self.send(lambda request: request.session.clear() or key_of(request)))
+
+    def test_clear_and_a_logout_delete_the_data(self) -> None:
+        def log_out(request: HttpRequest) -> None:
+            request.session.clear()
+            SessionService.invalidate_session(request.user_session, request=request)
+
+        self.send(log_out)
+        self.cookies["holdfast"] = frontend_login(self.ada.pk).token
+        self.assertIsNone(self.send(read))
+
+    def test_create_copies_no_data(self) -> None:
+        if "signed_cookies" not in settings.SESSION_ENGINE:  # its create() does nothing
+            self.assertIsNone(self.send(lambda request: request.session.create() or read(request)))
+
+    def test_pickles_and_new_stores_have_the_engines_class(self) -> None:
+        pickled = pickle.loads(self.send(lambda request: pickle.dumps(request.session)))
+        for session in (pickled, self.send(lambda request: type(request.session)(key_of(request)))):
+            self.assertIs(type(session), import_module(settings.SESSION_ENGINE).SessionStore)
+            self.assertTrue(session["address"])
 
 
 @override_settings(SESSION_ENGINE="django.contrib.sessions.backends.db")
