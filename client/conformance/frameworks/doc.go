@@ -23,6 +23,14 @@
 //	GET  /devices
 //	POST /devices/logout       {id}
 //
+// The safeguards have a table. Its rows, in entries_test.go, are the entry points: all ways in which a request reaches its
+// session. Its columns, in safeguards_test.go, are another origin's write, its WebSocket, private responses, an ended
+// impersonation, the staff member's return, and an outage. Each row has a route that uses its entry point and no other, because
+// a second one would hide a gap. Most of these are /alone/NAME. entries_test.go also has the reason for each empty cell, and
+// fails if a library exports something that has neither a row nor a reason. To run a few cells, name them:
+//
+//	go test -run 'TestSafeguards_Hold/Private/Next.js/userProxy'
+//
 // The shops for express-session and Django's engine run a second time with the stores that Holdfast replaces, which USUAL_STORE
 // then names. Whatever a visitor can do there must work with Holdfast.
 //

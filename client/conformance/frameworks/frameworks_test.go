@@ -81,7 +81,7 @@ var frameworks = []framework{
 		errorPageCookie: "Next.js drops the cookies of a route handler that throws",
 	}},
 	{name: "Hono", command: tool("node", "hono.js")},
-	{name: "Django", command: gunicorn("shop_django:app", "--threads=4"), lacks: map[feature]string{
+	{name: "Django", command: gunicorn("shop_django:app", "--threads=20"), lacks: map[feature]string{
 		impersonation: noSecondCookie, reactRoutes: notInJavaScript,
 		streamedLogin: "Django streams a response after all middleware has returned",
 	}},

@@ -70,14 +70,12 @@ func staffReturnsToItsOwnSession(t *testing.T, s *shop) {
 	b.get("/account").wantUser(staff)
 }
 
+// otherOrigins covers logins and logouts in all frameworks. The table of safeguards has the other entry points and headers.
 func otherOrigins(t *testing.T, s *shop) {
 	user := newUser()
 	b := s.loggedIn(t, user)
 	for _, headers := range [][]string{
-		{"Origin: https://evil.example", "Sec-Fetch-Site: cross-site"},
 		{"Origin: https://evil.example", "Sec-Fetch-Site: same-site"},
-		{"Origin: https://evil.example"},
-		{"Origin: null"},
 		{"Sec-Fetch-Site: cross-site"},
 	} {
 		headers = append(headers, "X-CSRFToken: ") // a page of another origin doesn't know it
@@ -108,7 +106,6 @@ func otherOriginsByDefault(t *testing.T, s *shop) {
 
 func reactOnATrustedOrigin(t *testing.T, s *shop) {
 	b := s.loggedIn(t, newUser())
-	b.send(http.MethodDelete, "/api/session", nil, "Origin: https://evil.example", "Sec-Fetch-Site: same-site").want(403)
 	trusted := []string{"Origin: " + trustedOrigin, "Sec-Fetch-Site: same-site"}
 	b.send(http.MethodPatch, "/api/session", body{"plan": "pro"}, trusted...).want(403)
 	if r := b.send(http.MethodPatch, "/api/session", body{"theme": "dark"}, trusted...).want(200); r.Header.Get("Access-Control-Allow-Origin") != trustedOrigin {

@@ -33,6 +33,7 @@ def start(urls: str, session_middleware: str, **more: Any) -> Any:
         HOLDFAST={
             "NAMESPACE": urls,
             "LINK_SESSIONS": True,
+            "SHARED_SESSIONS": "SHARED_SESSIONS" in os.environ,
             "USER_ID_FIELD": "username",
             "TIMEOUT": SETTINGS.get("timeout", 10),
             "BROWSER_WRITABLE": SETTINGS["browser_writable"],

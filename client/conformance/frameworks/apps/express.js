@@ -1,5 +1,6 @@
 // The shop in Express, with Holdfast's own sessions.
 import { createHoldfast, toNodeHandler } from "@holdfast/node/routes";
+import { callWithRequest, guardsOf } from "./alone.js";
 import { deviceOf, expressApp, gate, listen, loginOf, options, ownHeaders, pageOf } from "./shop.js";
 
 const sessions = createHoldfast(options);
@@ -56,5 +57,8 @@ app.get("/devices", async (request, response) => {
 app.post("/devices/logout", async (request, response) => {
   response.json({ ended: await sessions.signOutDevice(request, response, request.body.id) });
 });
+
+for (const [name, guard] of Object.entries(guardsOf(sessions))) app.all(`/alone/${name}`, guard, (_, response) => response.json({}));
+app.all("/alone/:name", async (request, response) => response.json(await callWithRequest(sessions, request.params.name, request, response)));
 
 listen(app);

@@ -6,6 +6,7 @@ import { Hono } from "hono";
 import { compress } from "hono/compress";
 import { cors } from "hono/cors";
 import { streamText } from "hono/streaming";
+import { callAlone } from "./alone.js";
 import { deviceOf, gate, loginOf, options, ownHeaders, pageOf } from "./settings.js";
 
 const sessions = createHoldfast(options);
@@ -13,6 +14,7 @@ const app = new Hono().use(compress(), cors({ origin: options.trustedOrigins ?? 
 app.onError((error, c) => c.json({}, error.status ?? 500, error.headers));
 app.get("/static", (c) => c.json({}));
 app.all("/api/session/*", (c) => sessions.handler(c.req.raw));
+app.all("/alone/fetch/auth", async (c) => c.json(await callAlone(sessions, "auth", c.req.raw)));
 
 app.use(async (c, next) => {
   c.set("visit", sessions.visit(c.req.raw, { address: () => getConnInfo(c).remote.address }));
@@ -59,6 +61,8 @@ app.post("/logout", async (c) => c.var.visit.signOut(await c.req.json()).then(()
 app.post("/logout-others", (c) => c.var.visit.signOutOthers().then(() => page(c)));
 app.get("/devices", async (c) => c.json({ devices: (await c.var.visit.devices()).map(deviceOf) }));
 app.post("/devices/logout", async (c) => c.json({ ended: await c.var.visit.signOutDevice((await c.req.json()).id) }));
+
+app.all("/alone/:name", async (c) => c.json(await callAlone(c.var.visit, c.req.param("name"))));
 
 const server = serve({ fetch: app.fetch, port: Number(process.env.PORT), hostname: process.env.HOST });
 process.once("SIGTERM", () => server.close());

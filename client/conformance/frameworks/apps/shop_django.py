@@ -13,8 +13,9 @@ app = start(__name__, "django_holdfast.middleware.SessionMiddleware", REST_FRAME
 
 from django.http import JsonResponse
 from django.urls import path
+from django_holdfast import decorators
 from django_holdfast.devices import list_devices, log_out_device
-from django_holdfast.permissions import require_fresh, require_level
+from django_holdfast.permissions import RefuseImpersonation, require_fresh, require_level
 from django_holdfast.services import SessionService
 from rest_framework.decorators import api_view, permission_classes
 from rest_framework.exceptions import NotAuthenticated
@@ -102,3 +103,30 @@ def devices(request: Any) -> Response:
 @route("POST", "devices/logout")
 def logout_device(request: Any) -> Response:
     return Response({"ended": log_out_device(request, request.data["id"])})
+
+
+def plain_view(request: Any) -> JsonResponse:
+    return JsonResponse({"user": request.user_session and request.user_session.user_id})
+
+
+async def async_view(request: Any) -> JsonResponse:
+    return plain_view(request)
+
+
+def rest_view(permission: Any) -> Any:
+    view = permission_classes([permission])(lambda request: Response({"user": request.user.username}))
+    return api_view(["GET", "POST"])(view)
+
+
+ALONE = {
+    "middleware.SessionMiddleware": plain_view,
+    "async": async_view,
+    "decorators.require_fresh": decorators.require_fresh("15m")(plain_view),
+    "decorators.require_level": decorators.require_level("aal2")(plain_view),
+    "decorators.refuse_impersonation": decorators.refuse_impersonation(plain_view),
+    "authentication.SessionAuthentication": rest_view(IsAuthenticated),
+    "permissions.require_fresh": rest_view(require_fresh("15m")),
+    "permissions.require_level": rest_view(require_level("aal2")),
+    "permissions.RefuseImpersonation": rest_view(RefuseImpersonation),
+}
+urlpatterns += [path(f"alone/{name}", view) for name, view in ALONE.items()]

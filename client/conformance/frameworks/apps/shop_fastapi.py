@@ -2,10 +2,11 @@
 
 from typing import Annotated, Any, AsyncIterator, Dict
 
-from fastapi import Depends, FastAPI, Request, Response
+from fastapi import Depends, FastAPI, Request, Response, WebSocket
 from fastapi.middleware.cors import CORSMiddleware
 from fastapi.middleware.gzip import GZipMiddleware
 from fastapi.responses import JSONResponse, StreamingResponse
+from holdfast_client.asgi import session_of
 from holdfast_client.fastapi import CurrentSession, LoggedIn, LoggedInSession, SessionMiddleware, require_login
 from shop import SETTINGS, device_of, gate, own_headers, page_of, site
 
@@ -115,3 +116,18 @@ async def devices(session: CurrentSession) -> Body:
 @app.post("/devices/logout")
 async def logout_device(session: CurrentSession, body: Body) -> Body:
     return {"ended": await session.log_out_device(body["id"])}
+
+
+for name, endpoint in {"current_session": me, "logged_in": account, "require_login": strong}.items():
+    app.add_api_route(f"/alone/fastapi.{name}", endpoint, methods=["GET", "POST"])
+
+
+@app.api_route("/alone/asgi.session_of", methods=["GET", "POST"])
+async def as_in_starlette(request: Request) -> Body:
+    return page(await session_of(request))
+
+
+@app.websocket("/socket")
+async def greet(socket: WebSocket, session: CurrentSession) -> None:
+    await socket.accept()
+    await socket.send_json({"user": session.user_id})

@@ -6,6 +6,7 @@ from flask import Flask, Response, request, stream_with_context
 from flask_compress import Compress
 from flask_cors import CORS
 from flask_restx import Api, Resource
+from flask_socketio import SocketIO, emit
 from holdfast_client.flask import SessionManager, current_session, login_required
 from shop import SETTINGS, device_of, gate, own_headers, page_of, site
 
@@ -14,6 +15,7 @@ Compress(app)
 SessionManager(app, site())
 CORS(app, origins=[*SETTINGS["trusted_origins"], "https://other.example"], supports_credentials=True)
 api = Api(app, doc=False)
+sockets = SocketIO(app, cors_allowed_origins="*")
 
 
 def route(method: str, path: str) -> Callable[[Callable[[], Any]], None]:
@@ -116,3 +118,12 @@ def devices() -> Any:
 @route("post", "/devices/logout")
 def logout_device() -> Any:
     return {"ended": current_session.log_out_device(request.json["id"])}
+
+
+for name, view in {"flask.current_session": page, "flask.login_required": login_required(page)}.items():
+    app.add_url_rule(f"/alone/{name}", name, view, methods=["GET", "POST"])
+
+
+@sockets.on("connect")
+def greet() -> None:
+    emit("page", {"user": current_session.user_id})

@@ -3,6 +3,7 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"log"
 	"net"
@@ -33,6 +34,7 @@ func main() {
 	cors := handlers.CORS(handlers.AllowedOrigins(append(settings.TrustedOrigins, "https://other.example")), handlers.AllowCredentials())
 	mux := http.NewServeMux()
 	mux.Handle("/", sessions.Handler(cors(handlers.CompressHandler(handlers.RecoveryHandler()(routes(sessions))))))
+	mux.Handle("/socket", sessions.Handler(http.HandlerFunc(greet)))
 	mux.HandleFunc("/static", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "{}") })
 	log.Fatal(http.ListenAndServe(net.JoinHostPort(os.Getenv("HOST"), os.Getenv("PORT")), mux))
 }
@@ -97,6 +99,13 @@ func routes(sessions *web.Sessions) http.Handler {
 	mux.Handle("/account", sessions.Protect(page))
 	mux.Handle("/recent", sessions.RequireFresh(15*time.Minute)(page))
 	mux.Handle("/strong", sessions.RequireLevel("aal2")(page))
+	for name, guard := range map[string]func(http.Handler) http.Handler{
+		"Handler": func(next http.Handler) http.Handler { return next }, // it's around all routes
+		"Protect": sessions.Protect, "RefuseImpersonation": sessions.RefuseImpersonation,
+		"RequireFresh": sessions.RequireFresh(15 * time.Minute), "RequireLevel": sessions.RequireLevel("aal2"),
+	} {
+		mux.Handle("/alone/"+name, guard(page))
+	}
 	mux.HandleFunc("/streamed-login", func(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, "begun, ")
 		_, err := sessions.SignIn(w, r, holdfast.NewSession{UserID: "late"})
@@ -171,6 +180,18 @@ func changes(sessions *web.Sessions) map[string]handler {
 			return frameworks.Page{Ended: ended}, err
 		},
 	}
+}
+
+// greet accepts a WebSocket, and sends the user in one frame.
+func greet(w http.ResponseWriter, r *http.Request) {
+	socket, _, err := http.NewResponseController(w).Hijack()
+	if err != nil {
+		panic(err)
+	}
+	defer socket.Close()
+	text := fmt.Sprintf(`{"user":%q}`, pageOf(web.FromContext(r.Context())).User)
+	const accepted = "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n"
+	_, _ = fmt.Fprintf(socket, "%s\x81%c%s", accepted, len(text), text) // the test notices a missing frame
 }
 
 func pageOf(session *holdfast.Session) frameworks.Page {

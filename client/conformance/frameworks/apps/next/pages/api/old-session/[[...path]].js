@@ -1,0 +1,3 @@
+import { sessions } from "../../../app/sessions.js";
+
+export default sessions.apiHandler;
