@@ -84,6 +84,22 @@ test("after an impersonation has ended, writes get no session instead of the sta
   expect(await browser.act(() => sessions.auth())).toMatchObject({ user_id: "ada" });
 });
 
+test.each([false, true])("a logout on staff's own page ends their session (everywhere: %s)", async (everywhere) => {
+  const twin = createTwin();
+  const { auth, signIn, impersonate, signOut } = createHoldfast({ client: twin });
+  const browser = new Browser();
+  await browser.act(() => signIn({ user_id: "ada" }));
+  await browser.act(() => impersonate({ user_id: "grace", reason: "ticket 7" }));
+  await browser.act(() => signOut());
+  expect(await browser.render(() => auth()), "a live impersonation ends alone").toMatchObject({ user_id: "ada" });
+
+  await browser.act(() => impersonate({ user_id: "grace", reason: "ticket 8" }));
+  await twin.user("grace").revokeAll();
+  expect(await browser.render(() => auth())).toMatchObject({ user_id: "ada" });
+  await browser.act(() => signOut({ everywhere }));
+  expect([(await twin.user("ada").sessions()).sessions, [...browser.cookies.keys()]]).toEqual([[], []]);
+});
+
 test("a bare route handler rejects another origin's form, unless it passes anyOrigin", async () => {
   const { auth, signIn, updateSession } = createHoldfast({ client: createTwin() });
   const form = { ...link, origin: "null", "content-length": "3" };

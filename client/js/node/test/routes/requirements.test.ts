@@ -84,8 +84,6 @@ test("a route asks for a newer or stronger login, and accepts it", async () => {
 test.for([
   ["/twice", "[null,null]"],
   ["/cart", expect.not.stringContaining('"ada"')],
-  ["/stop", ""],
-  ["/logout", ""],
 ])("after an impersonation has ended, POST %s leaves the staff member's session alone", async ([path, body]) => {
   await post("/login");
   await post("/support");
@@ -93,12 +91,18 @@ test.for([
   expect(await get("/who"), "a read falls back").toMatchObject([200, { user: "ada" }, null]);
   expect(await (await browser.ask(site, shop + path, {})).text()).toEqual(body);
   const write = async (): Promise<unknown> => (await browser.ask(site, `${shop}/twice`, {})).json();
-  if (body !== "") {
-    expect(await write(), "a second click has no session either").toEqual([null, null]);
-    await browser.ask(site, "https://shop.example/api/session");
-  }
+  expect(await write(), "a second click has no session either").toEqual([null, null]);
+  await browser.ask(site, "https://shop.example/api/session");
   expect(await write(), "the next write is the staff member's").toMatchObject([{ user_id: "ada" }, { user_id: "ada" }]);
   await post("/logout");
+  expect((await twin.user("ada").sessions()).sessions).toEqual([]);
+});
+
+test.for(["/stop", "/logout"])("after an impersonation has ended, POST %s logs the staff member out", async (path) => {
+  await post("/login");
+  await post("/support");
+  await twin.user("eve").revokeAll();
+  await post(path);
   expect((await twin.user("ada").sessions()).sessions).toEqual([]);
 });
 
