@@ -92,6 +92,15 @@ test("while no node answers, the token stays in use, and nobody is taken for sig
   expect(await visit()).toMatchObject({ sub: "ada" });
 });
 
+test("without a matcher, the app's scripts stay cacheable, and load during an outage", async () => {
+  const headers = { cookie: `__Host-holdfast=${(await twin.create({ user_id: "ada" })).token}` };
+  for (const outage of [true, false]) {
+    twin.outage = outage;
+    const response = await tokens.tokenProxy(new NextRequest("https://shop.example/_next/static/a.js", { headers }));
+    expect([response.status, response.headers.get("cache-control")]).toEqual([200, null]);
+  }
+});
+
 test("both functions reject another origin's write", async () => {
   const headers = { origin: "https://blog.shop.example", "sec-fetch-site": "same-site" };
   const request = new NextRequest("https://shop.example/edge", { method: "POST", headers });
