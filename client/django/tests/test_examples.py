@@ -23,4 +23,4 @@ class ExampleTests(SimpleTestCase):
             universal_newlines=True,
         )
         self.assertEqual(done.returncode, 0, done.stdout)
-        self.assertIn("Ran 7 tests", done.stdout)
+        self.assertIn("Ran 8 tests", done.stdout)

@@ -69,6 +69,17 @@ class ShopTests(APITestCase):
         self.assertEqual(self.client.post("/api/password/", new).status_code, 200)
         self.assertEqual(self.client.post("/api/sessions/step-up/", {"password": "enchantress"}).status_code, 200)
 
+    def test_a_token_that_came_in_the_cookie_is_in_no_body(self) -> None:
+        self.client.post("/api/sessions/create/", self.login)
+        body = {"password": "countess", "new_password": "countess"}
+        paths = "/api/sessions/refresh/", "/api/sessions/step-up/", "/api/password/"
+        for path in paths:
+            with self.subTest(path):
+                self.assertNotContains(self.client.post(path, body), "hfs_")
+        token = self.client.post("/api/sessions/create/", self.login).data["token"]
+        for path in paths:  # an app still gets its token, even if it also keeps cookies
+            token = self.client.post(path, body, HTTP_AUTHORIZATION=f"Session {token}").data["token"]
+
     def test_staff_sees_what_a_customer_sees_and_changes_no_password(self) -> None:
         name = f"grace-{get_random_string(8)}"
         grace = User.objects.create_user(name, password="cobol", pk=self.new_id(), is_staff=True)

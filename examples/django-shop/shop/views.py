@@ -37,6 +37,12 @@ def answer(session, status=200):
     return Response({"session": SessionSerializer(session).data}, status)
 
 
+def token_for_apps(request: Request, session: UserSession) -> dict:
+    """Returns the field ``token``, unless the old token came in the HttpOnly cookie: scripts can read the body."""
+    is_from_header = request.headers.get("Authorization", "").lower().startswith("session ")
+    return {"token": session.token} if is_from_header else {}
+
+
 class Login(APIView):
     permission_classes = []
 
@@ -68,7 +74,7 @@ def refresh(request):
     """Resets the idle timeout, and gives the session a new token."""
     session = SessionService.refresh_session(request.auth, rotate=True, request=request)
     response = answer(session)
-    response.data["token"] = session.token
+    response.data.update(token_for_apps(request, session))
     return response
 
 
@@ -80,7 +86,7 @@ def log_in_again(request: Request) -> Response:
         raise PermissionDenied("Wrong password.")
     session = SessionService.step_up(request.auth, request=request)
     response = answer(session)
-    response.data["token"] = session.token
+    response.data.update(token_for_apps(request, session))
     return response
 
 
@@ -93,7 +99,7 @@ class Password(APIView):
         request.user.set_password(request.data["new_password"])
         SessionService.update_session_auth_hash(request.auth, request.user, request=request)  # before save()
         request.user.save()
-        return Response({"token": request.auth.token})
+        return Response(token_for_apps(request, request.auth))
 
 
 class Impersonation(APIView):
