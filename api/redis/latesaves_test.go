@@ -79,6 +79,11 @@ func TestLateSave_FollowsTheConnection(t *testing.T) {
 		{"GET KEY, MULTI, DEL KEY, " + save + ", EXEC", true},
 		{"MULTI, GET KEY, DEL KEY, EXEC, " + save, true},
 		{"GET KEY, WAIT, " + save, true},
+		{"EXPIRE KEY 3600, GET KEY, SETEX KEY 30 short, WAIT, " + save, true},
+		{"EXPIRE KEY 3600, GET KEY, EXPIRE KEY 30, WAIT, " + save, true},
+		{"EXPIRE KEY 3600, GETEX KEY EX 30, WAIT, " + save, true},
+		{"EXPIRE KEY 3600, GET KEY, WAIT, LOGOUT, " + save, false},
+		{"GETEX KEY EX 3600, WAIT, LOGOUT, " + save, false},
 		{"GET KEY, SELECT 1, " + save, true},
 	} {
 		inFakeTime(t, nil, func(t *testing.T, _ *served, p *pipes) {
