@@ -48,6 +48,7 @@ var (
 	leftToRoute  = because("the route behind the proxy checks this", otherWrite, otherSocket, endedActing)
 	onlyCookie   = because("it never calls the cluster", outage503)
 	appsHeaders  = because("the application sends the response", private)
+	onlyJWT      = because("it can't get another JWT: tokenProxy does that", endedActing, staffReturn)
 	emptyDelete  = because("the response is empty, and no cache stores that of a DELETE", private)
 	leavesActing = because("a login, a logout, and the next impersonation replace the customer's page", endedActing)
 )
@@ -86,7 +87,7 @@ func but(cells ...except) option {
 }
 
 func methods(read, write string) option { return func(e *entry) { e.read, e.write = read, write } }
-func covers(names ...string) option { return func(e *entry) { e.covers = append(e.covers, names...) } }
+func covers(names ...string) option     { return func(e *entry) { e.covers = append(e.covers, names...) } }
 
 func socket(open func(*browser, string, []string) *response) option {
 	return func(e *entry) { e.open = open; but(onlySockets)(e) }
@@ -154,6 +155,7 @@ func entries() (all []entry) {
 	rows("Next.js", "next", "/members/", "proxy", methods(http.MethodGet, ""), hidesUser, but(leftToRoute, onlyCookie))
 	rows("Next.js", "next", "/members/", "strictProxy userProxy", methods(http.MethodGet, ""), hidesUser, but(leftToRoute))
 	rows("Next.js", "next", "/alone/", "tokenAuth", appRouter, but(noSockets), covers("next tokenProxy"))
+	row("Next.js", "tokenAuth without tokenProxy", withoutTokenProxy, throws, but(noSockets, bareHandler, onlyJWT))
 
 	for _, shop := range []string{"Django", sharedDjango} {
 		rows(shop, "django", "/alone/", `middleware.SessionMiddleware async authentication.SessionAuthentication

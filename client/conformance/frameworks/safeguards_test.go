@@ -25,6 +25,8 @@ const (
 	protectedApp = "shop.example" // the host behind forward authentication
 	actingCookie = "__Host-holdfast-acting"
 	evilOrigin   = "https://evil.example"
+
+	withoutTokenProxy = "/alone/withoutTokenProxy"
 )
 
 // homes has a page of each shop that follows the cookie of an impersonation. The other shops need the frontend's page.
@@ -133,6 +135,9 @@ func (c cell) loggedIn() (*browser, string) {
 	auth := &holdfast.Auth{Time: time.Now().Add(-time.Minute), Level: "aal2"}
 	login := holdfast.NewSession{UserID: user, App: "shop", Auth: auth, WritableKeys: []string{"theme"}}
 	b.cookies[b.shop.cookie] = must.Get(c.hf.Create(c.t.Context(), login))(c.t).Token
+	if c.path == withoutTokenProxy {
+		b.get("/alone/tokenAuth").wantUser(user) // sets the cookie with the JWT
+	}
 	return b, user
 }
 
