@@ -28,7 +28,10 @@ class _Renewal:
         self.stopped = threading.Event()
         arguments = weakref.ref(self), self.stopped
         self.thread = threading.Thread(target=self._run, args=arguments, name="holdfast-lock", daemon=True)
-        self.thread.start()
+        try:
+            self.thread.start()
+        except RuntimeError as error:  # at the interpreter's exit, or at the limit of threads
+            logger.warning("the lock %r expires in %d s, so pass a timeout if that's too short: %s", key, _LEASE, error)
 
     @staticmethod
     def _run(reference: "weakref.ref[_Renewal]", stopped: threading.Event) -> None:
@@ -130,7 +133,8 @@ class Lock:
         etag = self._etag()
         renewal = self._stop_renewal()
         if renewal:
-            renewal.thread.join()  # a renewal that is under way would overwrite the new expiry
+            if renewal.thread.is_alive():
+                renewal.thread.join()  # a renewal that is under way would overwrite the new expiry
             self._held.expiry = renewal.expiry
         # Use our own record of the expiry. Nodes report whole seconds, so each extension would lose a fraction.
         now = time.monotonic()

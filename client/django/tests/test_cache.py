@@ -327,6 +327,14 @@ class LockTests(SimpleTestCase):
                 self.assertEqual(cache.ttl("job") > 60, name == "extend")
                 cache.delete("job")
 
+    def test_a_lock_works_if_no_thread_can_start(self) -> None:
+        lock = caches["default"].lock("at-exit")
+        lock.locked()  # connects
+        refusal = RuntimeError("can't create new thread at interpreter shutdown")
+        with mock.patch.object(threading.Thread, "start", side_effect=refusal), self.assertLogs("django_holdfast"), lock:
+            lock.extend(5)
+        self.assertFalse(lock.locked())
+
     def test_a_lock_with_a_timeout_is_not_renewed(self) -> None:
         with mock.patch("django_holdfast.locks._Renewal") as renewal, caches["default"].lock("job", timeout=60) as lock:
             lock.reacquire()
