@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 import pickle
 from importlib import import_module
 from typing import Any, Callable
 from unittest import mock, skipUnless
 
-from asgiref.sync import async_to_sync
+from asgiref.sync import async_to_sync, sync_to_async
 from django.conf import settings
 from django.contrib.auth import logout
 from django.contrib.sessions.backends.base import SessionBase
@@ -225,4 +226,13 @@ class DatabaseOwnerTests(OwnerTests):
 
 @override_settings(SESSION_ENGINE="django.contrib.sessions.backends.signed_cookies")
 class CookieOwnerTests(OwnerTests):
-    pass
+    def test_a_view_under_asgi_reads_the_key_on_a_loop_of_its_own(self) -> None:
+        async def on_event_loop(request: HttpRequest) -> str | None:
+            return key_of(request)
+
+        send = async_to_sync(sync_to_async(self.send))  # as behind a synchronous middleware
+        self.cookies["holdfast"] = ""
+        self.assertIsNone(send(lambda request: asyncio.run(on_event_loop(request))))
+        self.cookies = {}
+        self.send(write)
+        self.assertEqual(send(lambda request: asyncio.run(on_event_loop(request))), self.cookies["sessionid"])
