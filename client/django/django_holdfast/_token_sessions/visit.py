@@ -224,13 +224,12 @@ class Visit:
         return pasted_id(session) == own.id
 
     def plan_logout(self, session: AnySession) -> AnySession:
-        """Returns what a logout of ``session`` ends. During an impersonation, that's only the impersonation, even if
-        the request has fallen back to the staff member.
+        """Returns what a logout of ``session`` ends. Once an impersonation has ended, a write has no session, but its
+        logout ends the staff member's, because pages show their own account by then.
         """
-        acting, state = cookies.acting(self._request), self._state
-        if acting and self.owns(session) and state.has_stopped_acting and not state.has_logged_in:
-            self.logged_out()
-            return acting
+        if session is None and self.is_acting and self.current is None:
+            self.stop_acting()
+            return self.current
         return session
 
     def barred_token(self) -> str:
