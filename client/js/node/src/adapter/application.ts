@@ -86,7 +86,7 @@ export class Application<Data extends object = AnyData> {
     const name = JSON.stringify([audience, lifetime, claims]);
     const source = this.#tokens.get(name) ?? this.holdfast.tokenSource({ audience, lifetime, claims });
     this.#tokens.set(name, source);
-    return source.shortToken(signedIn(browser.token), browser.context);
+    return browser.watch(source).shortToken(signedIn(browser.token), browser.context);
   }
 
   /** Returns the browser that has sent a request. */
