@@ -1,18 +1,11 @@
 /** A connected client of ioredis or node-redis. Their clients for Redis Cluster, and node-redis's for Sentinel, don't work. */
 export type RedisClient = { call(command: string, ...args: string[]): Promise<unknown> } | { sendCommand(args: string[]): Promise<unknown> };
 
-export interface RedisSession {
-  sid: string;
-  text: string;
-  /** The remaining seconds, or undefined if the key doesn't expire. */
-  ttl: number | undefined;
-}
-
 type Send = <Reply>(command: string, ...args: string[]) => Promise<Reply>;
 
 function senderOf(client: RedisClient): Send {
   if (Reflect.get(client, "isCluster") || "masters" in client) {
-    throw new TypeError("the store can't scan a Redis Cluster. To import, use `holdfast migrate redis`, and import from the Redis port");
+    throw new TypeError("the store can't export to a Redis Cluster: pass a client of a single Redis server");
   }
   if ("getSentinelNode" in client) {
     throw new TypeError("the store can't use node-redis's Sentinel client: pass a client that's connected to the primary");
@@ -31,25 +24,6 @@ async function* scan(send: Send, prefix: string): AsyncGenerator<string[], void>
     yield keys;
     cursor = String(next);
   } while (cursor !== "0");
-}
-
-/** Yields the sessions of connect-redis, in pages. Throws if there are none, because the prefix is then probably wrong. */
-export async function* redisSessions(client: RedisClient, prefix: string): AsyncGenerator<RedisSession[], void> {
-  const send = senderOf(client);
-  const read = async (key: string): Promise<RedisSession[]> => {
-    const [text, ms] = await Promise.all([send<string | null>("GET", key), send<number>("PTTL", key)]);
-    const expired = text === null || ms === 0 || ms === -2;
-    return expired ? [] : [{ sid: key.slice(prefix.length), text, ttl: ms > 0 ? ms / 1000 : undefined }];
-  };
-  let found = false;
-  for await (const keys of scan(send, prefix)) {
-    const page = (await Promise.all(keys.map(read))).flat();
-    yield page;
-    found ||= page.length > 0;
-  }
-  if (!found) {
-    throw new Error(`no key in Redis begins with ${JSON.stringify(prefix)}: pass the whole prefix, and a client without \`keyPrefix\``);
-  }
 }
 
 /** A session for connect-redis. It expires at a time in milliseconds since 1970. */

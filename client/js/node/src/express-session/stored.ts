@@ -20,21 +20,26 @@ function hasRoomForId(json: string): boolean {
   return bytes <= mostBytes - roomForId || bytes > mostBytes;
 }
 
+/**
+ * Returns the spaces that follow the encrypted id of a login. Their number says what was sent with the login. After the
+ * application sets one of these options, a session therefore counts as changed, and its next request saves it. Base64
+ * decoders ignore spaces. The numbers are stored, so they must not change.
+ */
+export function ownedMark({ linkSessions, claims, profile }: { linkSessions?: unknown; claims?: unknown; profile?: unknown }): string {
+  const spaces = { owner: 1, claims: linkSessions && claims ? 1 : 0, profile: linkSessions && profile ? 2 : 0 };
+  return " ".repeat(spaces.owner + spaces.claims + spaces.profile);
+}
+
 /** Converts between the sessions of express-session and their stored form. */
 export class StoredSessions {
   readonly #ids: SealedIds;
   readonly #serializer: Serializer | undefined;
+  readonly #ownedMark: string;
 
-  /**
-   * Spaces after the encrypted id say what was sent with a login: one for the owner, one for claims, and two for a profile.
-   * After the application sets one of these options, a session therefore counts as changed, and its next request saves it.
-   * Base64 decoders ignore spaces.
-   */
-  ownedMark: string = " ";
-
-  constructor(ids: SealedIds, serializer: Serializer | undefined) {
+  constructor(ids: SealedIds, serializer: Serializer | undefined, ownedMark: string) {
     this.#ids = ids;
     this.#serializer = serializer;
+    this.#ownedMark = ownedMark;
   }
 
   /** Returns the stored form without the encrypted id. */
@@ -61,7 +66,7 @@ export class StoredSessions {
 
   sealedId(sid: string, owner: string | undefined): string | undefined {
     const id = this.#ids.close(sid);
-    return id && owner !== undefined ? id + this.ownedMark : id;
+    return id && owner !== undefined ? id + this.#ownedMark : id;
   }
 
   /** Returns the session. It may be the same object, without the encrypted id. */

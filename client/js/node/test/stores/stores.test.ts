@@ -503,16 +503,6 @@ describe("express-session", () => {
     expect(response.status).toBe(200);
   });
 
-  test("imports a session without a TTL for its maxAge, and rejects a Sentinel client", async () => {
-    const text = JSON.stringify({ user: "ada", cookie: { originalMaxAge: 60 * minute, expires: new Date(0) } });
-    const replies: Record<string, unknown> = { SCAN: ["0", ["sess:id"]], GET: text, PTTL: -1 };
-    const redis = { call: async (command: string) => replies[command] };
-    await expect(shop.store.importFromRedis({ ...redis, ...{ getSentinelNode() {} } })).rejects.toThrow("connected to the primary");
-    await shop.store.importFromRedis(redis);
-    twin.advance(59 * minute);
-    expect(await shop.store.get("id")).toMatchObject({ user: "ada" });
-  });
-
   test("takes trouble for no logout", async () => {
     const browser = await shop.logIn("ada");
     twin.outage = true;

@@ -1,0 +1,121 @@
+import type { SessionData } from "express-session";
+import { VersionConflictError } from "../errors.js";
+import { type Found, Sessions } from "../stores/sessions.js";
+import { type Name, nameOf, Texts } from "../stores/texts.js";
+import { Calls } from "./calls.js";
+import { Pages, type Request } from "./pages.js";
+import { Renewals } from "./renewals.js";
+import { Responses } from "./response.js";
+import { SealedIds } from "./sealed-ids.js";
+import { type HoldfastStoreOptions, Settings } from "./settings.js";
+import { ownedMark, type Stored, StoredSessions } from "./stored.js";
+
+const framework = "express-session";
+
+const endedLogin =
+  "a logged-in session wasn't saved, because a logout, a revocation, its expiry, or another request's `regenerate` had ended it. " +
+  "To keep a user logged in while you end their sessions, call `regenerate`, and then `store.revokeAll(id, request)`";
+
+/** The state of one store, and the reads and writes that all of its jobs share. */
+export class Core {
+  readonly options: HoldfastStoreOptions;
+  readonly texts: Texts;
+  readonly sessions: Sessions<Stored>;
+  readonly stored: StoredSessions;
+  readonly calls: Calls = new Calls((message) => this.texts.warn(message));
+  readonly pages: Pages = new Pages();
+  readonly responses: Responses = new Responses(this.pages, (session) => this.#unsaved(session));
+  readonly renewals: Renewals;
+  readonly settings: Settings;
+
+  constructor(options: HoldfastStoreOptions) {
+    this.options = options;
+    this.texts = new Texts(framework, options);
+    const { namespace = framework, login } = options;
+    const logins = { ...options, namespace: `${namespace}.sid` };
+    this.sessions = new Sessions(this.texts, login && new Texts(framework, logins));
+    this.stored = new StoredSessions(new SealedIds(this.texts.secrets), options.serializer, ownedMark(options));
+    this.settings = new Settings(options, this.stored);
+    this.renewals = new Renewals(this.sessions, this.pages, this.settings, this.texts.beside("holdfast.sign-ins"));
+  }
+
+  async read(name: Name): Promise<SessionData | null> {
+    const found = await this.sessions.get(name);
+    return found && this.restore(found);
+  }
+
+  /** Overwrites the stored session, or only its cookie, if `matches` accepts it. Returns false if it doesn't, or if none is stored. */
+  async replace(sid: string, session: SessionData, matches: (stored: SessionData) => boolean, onlyCookie = false): Promise<boolean> {
+    for (;;) {
+      const stored = await this.read(await nameOf(sid));
+      if (!stored || !matches(stored)) {
+        return false;
+      }
+      const next = onlyCookie ? { ...stored, cookie: session.cookie } : session;
+      const options = this.settings.saveOptions(next, session);
+      if (options.ttl <= 0) {
+        await this.sessions.delete(await nameOf(sid));
+        return true;
+      }
+      try {
+        return await this.sessions.overwrite(stored, this.stored.fields(sid, next, options.owner), options);
+      } catch (error) {
+        if (!(error instanceof VersionConflictError)) {
+          throw error;
+        }
+      }
+    }
+  }
+
+  /** Turns a stored session back into the one that was saved. */
+  async restore(found: Found<Stored>): Promise<SessionData> {
+    const session = await this.stored.read(found.session);
+    if (session !== found.session) {
+      this.sessions.passOn(found.session, session);
+    }
+    if (session.cookie) {
+      const expires = session.cookie.originalMaxAge === null ? session.cookie.expires : found.expires;
+      session.cookie.expires = expires ? new Date(expires) : null;
+    }
+    return session;
+  }
+
+  async save(how: "save" | "update", sid: string, session: SessionData, json?: string, ofRequest = session): Promise<void> {
+    const options = this.settings.saveOptions(session, ofRequest);
+    if (options.ttl <= 0) {
+      return this.calls.write(sid, async () => this.sessions.delete(await nameOf(sid)));
+    }
+    const text = this.stored.withId(json ?? this.json(sid, session), sid, options.owner);
+    const write = (): Promise<boolean> => this.sessions.write(how, sid, text, options, session);
+    if (how === "update") {
+      if (!(await this.calls.afterWrites(sid, write))) {
+        this.responses.dropped.add(session);
+      }
+    } else if (await this.calls.write(sid, () => this.renewals.save(sid, session, options.owner, write))) {
+      this.responses.dropped.delete(session);
+    } else {
+      this.drop(session, options.owner);
+    }
+  }
+
+  /** Records that a session wasn't saved because it has ended. */
+  drop(session: SessionData, owner: string | undefined): void {
+    if (owner !== undefined && !this.responses.dropped.has(session)) {
+      this.texts.warn(endedLogin);
+    }
+    this.responses.dropped.add(session);
+  }
+
+  /**
+   * Reports whether a session must be saved before its response is sent. The result is false for a new session without
+   * data, because express-session decides whether to save it. It is also false if only the encrypted id has changed, as
+   * after a change of the secret: even if that cannot be saved, the visitor must get the page.
+   */
+  #unsaved(session: Request["session"]): boolean {
+    return this.sessions.differs(this.json(session.id, session), session) ?? Object.keys(session).some((field) => field !== "cookie");
+  }
+
+  json(sid: string, session: SessionData): string {
+    return JSON.stringify(this.stored.of(sid, session));
+  }
+}
