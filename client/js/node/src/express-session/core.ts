@@ -45,7 +45,7 @@ export class Core {
   }
 
   /** Overwrites the stored session, or only its cookie, if `matches` accepts it. Returns false if it doesn't, or if none is stored. */
-  async replace(sid: string, session: SessionData, matches: (stored: SessionData) => boolean, onlyCookie = false): Promise<boolean> {
+  async replace(sid: string, session: SessionData, matches: (stored: SessionData) => boolean, onlyCookie: boolean = false): Promise<boolean> {
     for (;;) {
       const stored = await this.read(await nameOf(sid));
       if (!stored || !matches(stored)) {
@@ -80,7 +80,7 @@ export class Core {
     return session;
   }
 
-  async save(how: "save" | "update", sid: string, session: SessionData, json?: string, ofRequest = session): Promise<void> {
+  async save(how: "save" | "update", sid: string, session: SessionData, json?: string, ofRequest: SessionData = session): Promise<void> {
     const options = this.settings.saveOptions(session, ofRequest);
     if (options.ttl <= 0) {
       return this.calls.write(sid, async () => this.sessions.delete(await nameOf(sid)));
