@@ -1,3 +1,4 @@
+import { Holdfast } from "@holdfast/node";
 import { HoldfastStore } from "@holdfast/node/express-session";
 import connectPg from "connect-pg-simple";
 import { RedisStore } from "connect-redis";
@@ -10,9 +11,9 @@ const user = (session) => session.user;
 const stores = {
   redis: async () => new RedisStore({ client: await createClient({ url: REDIS_URL }).connect() }),
   postgres: () => new (connectPg(session))({ createTableIfMissing: true }),
-  holdfast: () => new HoldfastStore({ user, linkSessions: true }),
+  holdfast: () => new HoldfastStore({ user, linkSessions: true, holdfast: new Holdfast() }), // uses fetch
   async "holdfast-http"() {
-    const { httpTransport } = await import("@holdfast/node/http");
+    const { httpTransport } = await import("@holdfast/node/http"); // not the default in 0.20.0, which this also measures
     return new HoldfastStore({ user, linkSessions: true, transport: httpTransport() });
   },
 };

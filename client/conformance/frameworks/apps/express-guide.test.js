@@ -1,7 +1,6 @@
 // Runs the samples of docs/express.md and docs/migration.md that need other packages. TestExpressGuide_WorksAsDocumented starts it.
 import { Holdfast } from "@holdfast/node";
 import { HoldfastStore } from "@holdfast/node/express-session";
-import { httpTransport } from "@holdfast/node/http";
 import { Module } from "@nestjs/common";
 import { NestFactory } from "@nestjs/core";
 import { RedisStore } from "connect-redis";
@@ -58,14 +57,15 @@ async function serve(t, app, jar = {}) {
 
 test("Passport", async (t) => {
   const app = express();
-  await sample("Passport", { app, session, passport, HoldfastStore, httpTransport });
+  await sample("Passport", { app, session, passport, HoldfastStore, findUser: async () => ({ name: "Ada" }) });
   passport.serializeUser((user, done) => done(null, user.id));
   app.get("/login", (request, response) => request.login({ id: "passport" }, () => response.end()));
   await (await serve(t, app)).get("/login");
+  assert.equal((await holdfast.user("passport").sessions({ consistency: "strong" })).sessions[0].name, "Ada");
   assert.equal((await holdfast.user("passport").revokeAll()).revoked, 1);
 });
 
-test("a password change", async (t) => {
+test("a password change and a reset", async (t) => {
   const store = newStore();
   const app = express().use(session({ store, ...settings }));
   await sample("Change a password", { app, store, changePassword() {} });
@@ -74,6 +74,9 @@ test("a password change", async (t) => {
   const { headers } = await fetch(`${here.url}/password`, { method: "POST", headers: here.jar, redirect: "manual" });
   here.jar.cookie = headers.getSetCookie()[0].split(";")[0];
   assert.deepEqual([await here.get("/set"), await there.get("/set")], ["password", ""]);
+  await sample("Reset a password", { app, store, resetPassword: () => "password" });
+  await fetch(`${here.url}/reset`, { method: "POST", redirect: "manual" });
+  assert.equal(await here.get("/set"), "");
 });
 
 test("NestJS", async (t) => {
@@ -106,7 +109,7 @@ test("Socket.IO", async (t) => {
 });
 
 test("an absolute timeout", async (t) => {
-  const store = await sample("Add an absolute timeout", { HoldfastStore, httpTransport }, "store");
+  const store = await sample("Add an absolute timeout", { HoldfastStore }, "store");
   const { get } = await serve(t, express().use(session({ store, ...settings, rolling: true })));
   await get(`/set?userId=old&loggedInAt=${Date.now() - 86_400_000 + 600_000}`);
   assert.equal(await get("/set"), "old");

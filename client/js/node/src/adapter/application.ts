@@ -1,6 +1,7 @@
 import { Holdfast } from "../holdfast.js";
 import { Recent } from "../recent.js";
 import type { Items } from "../surface.js";
+import { synchronous } from "../synchronous.js";
 import type { TokenSource } from "../tokens/source.js";
 import type { AnyData, ShortToken, ShortTokenRequest } from "../types.js";
 import { Browser, signedIn } from "./browser.js";
@@ -41,6 +42,9 @@ export class Application<Data extends object = AnyData> {
   readonly #warned = new Set<string>();
 
   constructor(options: WebOptions<Data>) {
+    if (Reflect.get(options, "holdfast")) {
+      throw new TypeError("only session stores have the option `holdfast`: pass your Holdfast client as `client`");
+    }
     this.holdfast = options.client ?? new Holdfast(options);
     this.signIns = this.holdfast.items("holdfast.sign-ins");
     this.browserWritable = options.browserWritable ?? [];
@@ -59,7 +63,7 @@ export class Application<Data extends object = AnyData> {
   addressOf(headers: Headers, connection?: Connection): string | undefined {
     const forwardedFor = headers.get("x-forwarded-for");
     if (this.clientIP) {
-      return this.clientIP(headers);
+      return synchronous("clientIP", this.clientIP(headers));
     }
     return this.#proxies ? this.#proxies.client(connection ?? { forwardedFor }) : forwardedFor?.split(",").at(-1)?.trim();
   }

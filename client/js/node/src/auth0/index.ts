@@ -6,10 +6,9 @@ import type {
   SessionDataStore,
 } from "@auth0/nextjs-auth0/types" with { "resolution-mode": "import" };
 import type { StoreOptions } from "../stores/options.js";
-import { profileOf } from "../stores/profile.js";
+import { profileOf, type ProfileOption } from "../stores/profile.js";
 import { type SaveOptions, Sessions } from "../stores/sessions.js";
 import { type Name, nameOf, type SecretSource, Texts } from "../stores/texts.js";
-import type { Profile } from "../surface.js";
 
 export type { StoreOptions };
 
@@ -25,7 +24,7 @@ export interface HoldfastStoreOptions extends StoreOptions {
    * With `linkSessions`, returns the user's email address and name, by which operators find the person. Never return an
    * address that isn't verified: a user could pose as someone else to support staff.
    */
-  profile?: ((session: SessionData) => Profile | null | undefined) | undefined;
+  profile?: ProfileOption<SessionData> | undefined;
 }
 
 const environment: SecretSource = {
@@ -106,7 +105,8 @@ export class HoldfastStore implements SessionDataStore {
 
   #saving(session: SessionData): SaveOptions {
     const { internal, user } = session;
-    const link = this.#links ? { user: user.sub, iss: issuerOf(session), sub: user.sub, sid: internal.sid, profile: profileOf(this.#profile, session) } : undefined;
+    const profile = this.#profile && (() => profileOf(this.#profile, session));
+    const link = this.#links ? { user: user.sub, iss: issuerOf(session), sub: user.sub, sid: internal.sid, profile } : undefined;
     const { rolling, inactivityDuration, absoluteDuration } = this.#lifetimes;
     const lifetime = rolling ? inactivityDuration : absoluteDuration;
     const most = this.#remaining(internal.createdAt);

@@ -1,10 +1,10 @@
 import { VersionConflictError } from "../errors.js";
-import { profileOf } from "../stores/profile.js";
+import { profileOf, type ProfileOption } from "../stores/profile.js";
 import { type Name, nameOf, type Texts } from "../stores/texts.js";
-import type { ItemLogin, Profile } from "../surface.js";
+import type { ItemLogin } from "../surface.js";
 
 /** Gets a session as better-auth stores it. */
-export type ProfileOf = (session: StoredUser) => Profile | null | undefined;
+export type ProfileOf = ProfileOption<StoredUser>;
 
 interface StoredUser {
   user: { email: string; emailVerified: boolean; name: string; [field: string]: unknown };
@@ -32,7 +32,8 @@ export async function loginIn(name: Name, text: string, profile: ProfileOf | und
   if (typeof token !== "string" || userId === undefined || (await nameOf(token)) !== name) {
     return undefined;
   }
-  return { user: String(userId), ip: ipAddress ?? undefined, userAgent: userAgent ?? undefined, profile: value?.user && profileOf(profile, value) };
+  const client = { ip: ipAddress ?? undefined, userAgent: userAgent ?? undefined };
+  return { user: String(userId), ...client, profile: value?.user && (await profileOf(profile, value)) };
 }
 
 /** Saves each session again, with its login. The items have no owner, so the cluster can't tell whose they are. */

@@ -1,8 +1,12 @@
 import type { SessionData } from "express-session";
+import { isWorkers } from "../builtins.js";
 import { VersionConflictError } from "../errors.js";
+import { httpTransport } from "../http/index.js";
+import type { Exchange } from "../options.js";
 import { type Found, Sessions } from "../stores/sessions.js";
 import { type Name, nameOf, Texts } from "../stores/texts.js";
 import { Calls } from "./calls.js";
+import { Move } from "./move.js";
 import { Pages, type Request } from "./pages.js";
 import { Renewals } from "./renewals.js";
 import { Responses } from "./response.js";
@@ -14,7 +18,11 @@ const framework = "express-session";
 
 const endedLogin =
   "a logged-in session wasn't saved, because a logout, a revocation, its expiry, or another request's `regenerate` had ended it. " +
-  "To keep a user logged in while you end their sessions, call `regenerate`, and then `store.revokeAll(id, request)`";
+  "To keep a user logged in while you end their other sessions, call `store.revokeOthers(request)`";
+
+/** Other runtimes only emulate `node:http`, so they use their `fetch`. */
+const defaultTransport = (): Exchange | undefined =>
+  "Bun" in globalThis || "Deno" in globalThis || isWorkers() ? undefined : httpTransport();
 
 /** The state of one store, and the reads and writes that all of its jobs share. */
 export class Core {
@@ -27,8 +35,11 @@ export class Core {
   readonly responses: Responses = new Responses(this.pages, (session) => this.#unsaved(session));
   readonly renewals: Renewals;
   readonly settings: Settings;
+  /** It's undefined without the option `from`. */
+  readonly move: Move | undefined;
 
-  constructor(options: HoldfastStoreOptions) {
+  constructor(given: HoldfastStoreOptions) {
+    const options = { ...given, transport: given.transport ?? defaultTransport() };
     this.options = options;
     this.texts = new Texts(framework, options);
     const { namespace = framework, login } = options;
@@ -36,7 +47,20 @@ export class Core {
     this.sessions = new Sessions(this.texts, login && new Texts(framework, logins));
     this.stored = new StoredSessions(new SealedIds(this.texts.secrets), options.serializer, ownedMark(options));
     this.settings = new Settings(options, this.stored);
-    this.renewals = new Renewals(this.sessions, this.pages, this.settings, this.texts.beside("holdfast.sign-ins"));
+    const marks = this.texts.beside("holdfast.sign-ins");
+    this.renewals = new Renewals(this.sessions, this.pages, this.settings, marks);
+    this.move = options.from ? new Move(this, options.from, namespace, marks) : undefined;
+  }
+
+  /** Runs a write after this process's earlier ones, and passes it on to the store in `from`. */
+  write<Result>(sid: string, write: () => Promise<Result>): Promise<Result> {
+    const { move } = this;
+    return this.calls.write(sid, move ? () => write().then((result) => move.settle(sid).then(() => result)) : write);
+  }
+
+  /** Ends a session, also in the store in `from`. */
+  end(name: Name): Promise<void> {
+    return this.move ? this.move.end(name) : this.sessions.delete(name);
   }
 
   async read(name: Name): Promise<SessionData | null> {
@@ -45,7 +69,12 @@ export class Core {
   }
 
   /** Overwrites the stored session, or only its cookie, if `matches` accepts it. Returns false if it doesn't, or if none is stored. */
-  async replace(sid: string, session: SessionData, matches: (stored: SessionData) => boolean, onlyCookie: boolean = false): Promise<boolean> {
+  async replace(
+    sid: string,
+    session: SessionData,
+    matches: (stored: SessionData) => boolean,
+    { onlyCookie, hurry }: { onlyCookie?: boolean; hurry?: Promise<void> },
+  ): Promise<boolean> {
     for (;;) {
       const stored = await this.read(await nameOf(sid));
       if (!stored || !matches(stored)) {
@@ -58,7 +87,7 @@ export class Core {
         return true;
       }
       try {
-        return await this.sessions.overwrite(stored, this.stored.fields(sid, next, options.owner), options);
+        return await this.sessions.overwrite(stored, this.stored.fields(sid, next, options.owner), { ...options, hurry });
       } catch (error) {
         if (!(error instanceof VersionConflictError)) {
           throw error;
@@ -83,15 +112,15 @@ export class Core {
   async save(how: "save" | "update", sid: string, session: SessionData, json?: string, ofRequest: SessionData = session): Promise<void> {
     const options = this.settings.saveOptions(session, ofRequest);
     if (options.ttl <= 0) {
-      return this.calls.write(sid, async () => this.sessions.delete(await nameOf(sid)));
+      return this.write(sid, async () => this.sessions.delete(await nameOf(sid)));
     }
     const text = this.stored.withId(json ?? this.json(sid, session), sid, options.owner);
-    const write = (): Promise<boolean> => this.sessions.write(how, sid, text, options, session);
+    const write = (hurry?: Promise<void>): Promise<boolean> => this.sessions.write(how, sid, text, { ...options, hurry }, session);
     if (how === "update") {
       if (!(await this.calls.afterWrites(sid, write))) {
         this.responses.dropped.add(session);
       }
-    } else if (await this.calls.write(sid, () => this.renewals.save(sid, session, options.owner, write))) {
+    } else if (await this.calls.write(sid, (hurry) => this.renewals.save(sid, session, options.owner, () => write(hurry)))) {
       this.responses.dropped.delete(session);
     } else {
       this.drop(session, options.owner);

@@ -1,11 +1,12 @@
 import type { SessionData } from "express-session";
 import { type Name, nameOf } from "../stores/texts.js";
+import type { Session } from "../types.js";
 import type { Core } from "./core.js";
-import { isFastify, storeIdOf } from "./fastify.js";
+import { type FastifySession, fieldsToKeep, isFastify, storeIdOf } from "./fastify.js";
 import type { Request } from "./pages.js";
 
-/** A session as returned by `devices`. */
-export interface Device {
+/** A session as returned by `devices`. Only a linked login has `device` and the times. */
+export interface Device extends Partial<Pick<Session, "device" | "created_at" | "last_active_at" | "expires_at">> {
   /** Identifies the session for `signOutDevice`. It isn't the id in the cookie, and grants no access. */
   id: string;
   /** Whether this is the session of the request. */
@@ -24,10 +25,17 @@ export class Devices {
   async list(request: Request): Promise<Device[]> {
     const current = await currentName(request);
     const devices: Device[] = [];
-    for await (const page of this.#core.sessions.all(this.#ownerOfDevices(request))) {
+    const owner = this.#ownerOfDevices(request);
+    let logins: Map<string, Session> | undefined;
+    for await (const page of this.#core.sessions.all(owner)) {
       for (const { name, found } of page) {
         if (found) {
-          devices.push({ id: name, is_current: name === current, session: await this.#core.restore(found) });
+          const loginId = this.#core.sessions.sessionIdOf(found.session);
+          if (loginId) {
+            logins ??= await this.#core.texts.sessionsOf(owner);
+          }
+          const details = detailsOf(loginId ? logins?.get(loginId) : undefined);
+          devices.push({ id: name, is_current: name === current, ...details, session: await this.#core.restore(found) });
         }
       }
     }
@@ -38,7 +46,7 @@ export class Devices {
     const owner = this.#ownerOfDevices(request);
     for await (const names of this.#core.texts.names(owner)) {
       if (names.includes(id as Name)) {
-        await this.#core.sessions.delete(id as Name);
+        await this.#core.end(id as Name);
         this.#core.renewals.spare(owner, request);
         return true;
       }
@@ -57,14 +65,56 @@ export class Devices {
     return count;
   }
 
+  async revokeOthers(request: Request): Promise<void> {
+    const owner = this.#ownerOfDevices(request, "revokeOthers needs");
+    if (request.res?.headersSent) {
+      throw new Error("revokeOthers must set a new cookie: call it before you send the response");
+    }
+    if (!(await this.#renew(request, owner))) {
+      this.#core.responses.dropped.add(request.session); // after a double click, its cookie would overwrite the new one
+      throw unauthorized("this login has ended");
+    }
+    await this.revokeAll(owner, request);
+    if (!isFastify(request.session)) {
+      await save(request.session);
+    }
+  }
+
+  /** Gives a login a new id, and keeps its data. Returns false if the login has ended. */
+  async #renew(request: Request, owner: string): Promise<boolean> {
+    const { session } = request;
+    try {
+      await save(session); // the user may have logged in during this request
+      const stored = await this.#core.read(await currentName(request));
+      if (!stored || this.#core.settings.owner(stored) !== owner) {
+        return false;
+      }
+      if (isFastify(session)) {
+        await (session as FastifySession).regenerate(fieldsToKeep(session));
+        return true;
+      }
+    } catch (error) {
+      if (Object(error).code === "ENOENT") {
+        return false; // this is how Fastify reports an ended session
+      }
+      throw error;
+    }
+    await new Promise<void>((resolve, reject) => session.regenerate((error) => (error ? reject(error) : resolve())));
+    if (this.#core.renewals.hasEnded(request, owner)) {
+      return false;
+    }
+    Object.assign(request.session, session);
+    return true;
+  }
+
   /** Ends all sessions of a user, and returns their number. Every such revocation must go through here. */
   endAll(owner: string): Promise<number> {
-    return this.#core.texts.deleteOwned(owner);
+    return this.#core.move?.endAll(owner) ?? this.#core.texts.deleteOwned(owner);
   }
 
   async endEach(pages: AsyncIterable<Name[]>): Promise<void> {
     for await (const names of pages) {
-      await Promise.all(names.map((name) => this.#core.sessions.delete(name)));
+      await Promise.all(names.map((name) => this.#core.end(name)));
     }
   }
 
@@ -76,14 +126,27 @@ export class Devices {
     }
   }
 
-  #ownerOfDevices({ session }: Request): string {
-    this.#core.settings.requireUser("devices need");
+  #ownerOfDevices({ session }: Request, subject: string = "devices need"): string {
+    this.#core.settings.requireUser(subject);
     const owner = session && this.#core.settings.owner(session);
     if (owner === undefined) {
-      throw Object.assign(new Error("nobody is logged in"), { status: 401, statusCode: 401, expose: true });
+      throw unauthorized("nobody is logged in");
     }
     return owner;
   }
+}
+
+const unauthorized = (message: string): Error => Object.assign(new Error(message), { status: 401, statusCode: 401, expose: true });
+
+const save = (session: Request["session"]): Promise<void> =>
+  new Promise((resolve, reject) => session.save((error) => (error ? reject(error) : resolve())));
+
+function detailsOf(login: Session | undefined): Partial<Device> {
+  if (!login) {
+    return {};
+  }
+  const { device, created_at, last_active_at, expires_at } = login;
+  return { device, created_at, last_active_at, expires_at };
 }
 
 /** Returns the name under which a request's session is stored. */

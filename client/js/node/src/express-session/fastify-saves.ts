@@ -16,6 +16,7 @@ export class FastifySaves {
 
   /** Since 11.2, Fastify calls `set` only for new sessions. */
   async set(sid: string, session: FastifySession): Promise<void> {
+    this.#refuseMove();
     if (session.sessionStoreId) {
       return this.#core.save("save", sid, session);
     }
@@ -35,6 +36,7 @@ export class FastifySaves {
   }
 
   async compareAndSet(sid: string, generation: string | undefined, session: SessionData): Promise<void> {
+    this.#refuseMove();
     if (!(await this.#replaceGeneration(sid, generation, session))) {
       throw Object.assign(new Error("the session has ended or was regenerated"), { code: "ENOENT" });
     }
@@ -43,13 +45,19 @@ export class FastifySaves {
     }
   }
 
+  #refuseMove(): void {
+    if (this.#core.move) {
+      throw new TypeError("the option `from` works only with express-session: remove it, and Fastify's users log in again");
+    }
+  }
+
   async #replaceGeneration(sid: string, generation: string | undefined, session: SessionData): Promise<boolean> {
     const matches = (stored: SessionData): boolean => (generationOf(stored) ?? sid) === generation;
     if (isFastify(session) && !session.isModified() && session.sessionId === generation) {
       // Fastify also saves unchanged sessions. That must not undo the change of another request.
-      return this.#core.calls.afterWrites(sid, () => this.#core.replace(sid, session, matches, true));
+      return this.#core.calls.afterWrites(sid, () => this.#core.replace(sid, session, matches, { onlyCookie: true }));
     }
-    const saved = await this.#core.calls.write(sid, () => this.#core.replace(sid, session, matches));
+    const saved = await this.#core.calls.write(sid, (hurry) => this.#core.replace(sid, session, matches, { hurry }));
     if (!saved) {
       this.#core.drop(session, this.#core.settings.ownerIfValid(session));
     }

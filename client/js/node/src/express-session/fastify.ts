@@ -11,12 +11,16 @@ export interface FastifySession extends SessionData {
   /** Since 11.2, the id in the store stays the same while `sessionId` changes. */
   sessionStoreId?: string;
   isModified(): boolean;
+  regenerate(fields: string[]): Promise<void>;
 }
 
 export const isFastify = (session: object): session is FastifySession =>
   "encryptedSessionId" in session && typeof Reflect.get(session, "isModified") === "function";
 
 export const storeIdOf = (session: FastifySession): string => session.sessionStoreId ?? session.sessionId;
+
+/** Returns the fields that a new generation can take over. */
+export const fieldsToKeep = (session: FastifySession): string[] => Object.keys(session).filter((field) => field !== metadata);
 
 export const generationOf = (session: object): string | undefined => Reflect.get(session, metadata)?.generation;
 

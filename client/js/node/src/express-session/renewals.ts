@@ -112,7 +112,7 @@ export class Renewals {
       return false;
     }
     try {
-      const link = { ...whose.link, replaces: linked.replaces };
+      const link = { ...whose.link, profile: undefined, replaces: linked.replaces }; // the login keeps its profile
       const deleted = await this.#sessions.move(next.id, empty, { ...whose, link, ttl: movedSeconds, most: movedSeconds }, next);
       page.moved = whose;
       page.owner = whose.owner;
@@ -159,6 +159,11 @@ export class Renewals {
     page.moved = undefined;
     page.owner = owner;
     return saved;
+  }
+
+  /** Reports whether the login of `owner` has ended since the request read it. */
+  hasEnded(request: Request, owner: string): boolean {
+    return !!this.#pages.of(request).ended?.has(owner);
   }
 
   #mustStayEnded(page: Page, owner: string | undefined): boolean {

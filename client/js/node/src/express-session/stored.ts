@@ -1,6 +1,7 @@
 import type { Cookie, SessionData } from "express-session";
 import { type Fields, fieldsOf, withField } from "../stores/sessions.js";
 import { mostBytes } from "../stores/texts.js";
+import { synchronous } from "../synchronous.js";
 import type { SealedIds } from "./sealed-ids.js";
 
 /** Converts sessions to text and back, for values that JSON cannot encode. */
@@ -45,7 +46,11 @@ export class StoredSessions {
   /** Returns the stored form without the encrypted id. */
   of(sid: string, session: SessionData): Stored {
     const plain: Stored = { ...session, cookie: withoutExpiry(session.cookie) as Cookie, id: undefined };
-    return this.#serializer ? { serialized: this.#serializer.stringify((delete plain.id, plain as SessionData)) } : plain;
+    if (!this.#serializer) {
+      return plain;
+    }
+    delete plain.id;
+    return { serialized: synchronous("serializer.stringify", this.#serializer.stringify(plain as SessionData)) };
   }
 
   /** Returns the stored form with the encrypted id, if it fits. */

@@ -5,7 +5,9 @@ import type { Exchange } from "../options.js";
 export interface StoreOptions {
   /** The client. Default: a new one, configured by HOLDFAST_ADDR and HOLDFAST_KEY. */
   holdfast?: Holdfast | undefined;
-  /** The default client's transport. `httpTransport()` from `@holdfast/node/http` is faster than `fetch`. */
+  /** The default client's `fetch`, for tests or for a proxy. It takes precedence over `transport`. */
+  fetch?: typeof globalThis.fetch | undefined;
+  /** The default client's transport. Default: `httpTransport()` for express-session on Node.js, and otherwise `fetch`. */
   transport?: Exchange | undefined;
   /** Separates the data of several applications in one cluster. Default: the name of the framework. */
   namespace?: string | undefined;

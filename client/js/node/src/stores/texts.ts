@@ -4,6 +4,7 @@ import { Holdfast, serviceKeyOf, warnWith } from "../holdfast.js";
 import type { Client, StoreItems, StoreReading, StoreTouching, ValuePage } from "../items.js";
 import type { Item, Items, SetOptions, Value } from "../surface.js";
 import type { Request } from "../transport/request.js";
+import type { Session } from "../types.js";
 import type { StoreOptions } from "./options.js";
 import { Seal, utf8 } from "./seal.js";
 
@@ -69,7 +70,10 @@ export class Texts {
 
   /** If `source` is given, the values contain tokens, and cannot be stored without a secret. */
   constructor(framework: string, options: StoreOptions, source?: SecretSource) {
-    this.#holdfast = options.holdfast ?? new Holdfast({ transport: options.transport });
+    if (Reflect.get(options, "client")) {
+      throw new TypeError("a session store has no option `client`: pass your Holdfast client as `holdfast`");
+    }
+    this.#holdfast = options.holdfast ?? new Holdfast({ fetch: options.fetch, transport: options.transport });
     this.#items = this.#holdfast.items(options.namespace ?? framework) as StoreItems;
     this.#options = options;
     this.#source = source;
@@ -134,6 +138,19 @@ export class Texts {
 
   async deleteOwned(owner: string): Promise<number> {
     return (await this.#items.deleteOwned(owner)).deleted;
+  }
+
+  /** Returns the Holdfast sessions of a user, by their ids. */
+  async sessionsOf(user: string): Promise<Map<string, Session>> {
+    const all = new Map<string, Session>();
+    const { consistency } = this.#reading;
+    let cursor: string | undefined;
+    do {
+      const page = await this.#holdfast.user(user).sessions({ consistency, limit: pageSize, cursor });
+      page.sessions.forEach((session) => all.set(session.id, session));
+      cursor = page.next;
+    } while (cursor);
+    return all;
   }
 
   /** Deletes all texts in one step. Returns false, and deletes nothing, if the node is too old for that. */

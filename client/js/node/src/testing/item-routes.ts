@@ -63,7 +63,12 @@ export function itemRoutes(items: KeptItems): Route[] {
     }),
     route("GET", "*", (call, namespace) => {
       const keys = items.keys(namespace, call.query("owner") ?? null);
-      return page(call, keys, (key) => key, (keys) => ({ keys }));
+      const valueOf = (key: string): object => {
+        const item = found(items.get(`${namespace}/${key}`));
+        const value = btoa(Array.from(item.value, (byte) => String.fromCharCode(byte)).join(""));
+        return { value, content_type: item.type, etag: etag(item), ttl: items.ttl(item), session_id: item.session?.id };
+      };
+      return page(call, keys, (key) => key, (keys) => ({ keys, ...(call.query("values") === "true" && { values: keys.map(valueOf) }) }));
     }),
     route("DELETE", "*", (call, namespace) => {
       const owner = call.query("owner");

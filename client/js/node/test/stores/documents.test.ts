@@ -77,6 +77,7 @@ test("the shop of docs/express.md lets ada in, and out everywhere", { timeout: 6
   expect(await ask("/")).toContain("Log in");
   await ask("/login", { user: "ada", password: "lighthouse" });
   expect(await ask("/")).toContain("Hello ada, this is visit 1.");
+  expect(await ask("/devices")).toMatch(/127\.0\.0\.1, since 20/);
   const [, id] = /\(this device\)\s+<button name="id" value="(\w+)"/.exec(await ask("/devices"))!;
   await ask("/devices", { id: id! });
   expect(await ask("/")).toContain("Log in");

@@ -76,6 +76,7 @@ describe.each([
       .get("/slow", async ({ session, query }) => (await meanwhile(), Object.assign(session, query), ""))
       .get("/login", async (request) => (await request.session.regenerate(), Object.assign(request.session, { user: "ada" }).user))
       .get("/password", async (request) => (await request.session.regenerate(["user"]), `${await store.revokeAll("ada", request as never)}`))
+      .get("/others", async (request) => (await meanwhile(), await store.revokeOthers(request as never), "done"))
       .get("/logout", async ({ session }) => (await session.destroy(), ""))
       .get("/expires", async ({ session }) => `${session.cookie.expires?.getTime()}`)
       .get("/", async ({ session }) => `${Reflect.get(session, "user")} ${Reflect.get(session, "cart")}`);
@@ -101,6 +102,18 @@ describe.each([
     const thief = ada.copy();
     expect(await ada.get("/password")).toBe("2");
     expect(await Promise.all([ada, phone, thief].map((each) => each.get("/")))).toEqual(["ada undefined", "undefined undefined", "undefined undefined"]);
+  });
+
+  test("revokeOthers keeps this browser's data under a new id, unless its login has ended", async () => {
+    const { store, ada, during } = await open();
+    const phone = ada.copy();
+    await Promise.all([ada.get("/login"), phone.get("/login")]);
+    await ada.get("/set?cart=tea");
+    const thief = ada.copy();
+    expect(await ada.get("/others")).toBe("done");
+    expect(await Promise.all([ada, phone, thief].map((each) => each.get("/")))).toEqual(["ada tea", "undefined undefined", "undefined undefined"]);
+    expect(await during("/others", () => store.revokeAll("ada"))).toContain("this login has ended");
+    expect(await store.length()).toBe(0);
   });
 
   test("a slow request of the guest neither undoes nor shares the login", async () => {
