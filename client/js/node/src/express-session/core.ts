@@ -53,9 +53,9 @@ export class Core {
   }
 
   /** Runs a write after this process's earlier ones, and passes it on to the store in `from`. */
-  write<Result>(sid: string, write: () => Promise<Result>): Promise<Result> {
+  write<Result>(sid: string, write: (hurry: Promise<void>) => Promise<Result>): Promise<Result> {
     const { move } = this;
-    return this.calls.write(sid, move ? () => write().then((result) => move.settle(sid).then(() => result)) : write);
+    return this.calls.write(sid, move ? (hurry) => write(hurry).then((result) => move.settle(sid).then(() => result)) : write);
   }
 
   /** Ends a session, also in the store in `from`. */
@@ -115,12 +115,16 @@ export class Core {
       return this.write(sid, async () => this.sessions.delete(await nameOf(sid)));
     }
     const text = this.stored.withId(json ?? this.json(sid, session), sid, options.owner);
-    const write = (hurry?: Promise<void>): Promise<boolean> => this.sessions.write(how, sid, text, { ...options, hurry }, session);
+    const write = (hurry?: Promise<void>): Promise<boolean> => {
+      const creating = how === "save" && this.move && !this.sessions.knows(session) ? this.move : undefined;
+      const saved = this.sessions.write(how, sid, text, { ...options, hurry }, session);
+      return creating ? saved.then(() => creating.noteCreated(sid)).then(() => saved) : saved;
+    };
     if (how === "update") {
       if (!(await this.calls.afterWrites(sid, write))) {
         this.responses.dropped.add(session);
       }
-    } else if (await this.calls.write(sid, (hurry) => this.renewals.save(sid, session, options.owner, () => write(hurry)))) {
+    } else if (await this.write(sid, (hurry) => this.renewals.save(sid, session, options.owner, () => write(hurry)))) {
       this.responses.dropped.delete(session);
     } else {
       this.drop(session, options.owner);

@@ -15,6 +15,9 @@ const longestPause = 1000;
 /** Calls that may share a batch also share one timer if they begin within this many milliseconds. */
 const groupTime = 20;
 
+/** The default of the option `timeout`, in milliseconds. */
+export const defaultTimeout = 10_000;
+
 /** The first attempts of a call may end early if another node seems to work. Later ones get the whole timeout. */
 const hastyAttempts = 2;
 
@@ -41,7 +44,7 @@ const slowRoutes = /^\/api\/(sessions\/(invalidate-all|current\/access-token)|ba
 export class Transport {
   readonly nodes: Nodes;
   readonly key: string | undefined;
-  readonly #timeout: number;
+  readonly timeout: number;
   readonly #attemptTimeout: number;
   readonly #fetch: typeof globalThis.fetch;
   readonly #exchange: Exchange | undefined;
@@ -62,7 +65,7 @@ export class Transport {
     if (this.key) {
       this.warnings.keyProxied();
     }
-    this.#timeout = options.timeout ?? 10_000;
+    this.timeout = options.timeout ?? defaultTimeout;
     this.#attemptTimeout = options.attemptTimeout ?? 6_000;
     // Read the global `fetch` for each call, because frameworks and tests replace it.
     this.#fetch = options.fetch ?? ((...call) => globalThis.fetch(...call));
@@ -76,7 +79,7 @@ export class Transport {
   async call(request: Request): Promise<Answer> {
     const now = performance.now();
     if (slowRoutes.test(request.path)) {
-      return this.#callNodes(request, now + this.#timeout, false);
+      return this.#callNodes(request, now + this.timeout, false);
     }
     if (!this.#batches || !this.#group?.calls || now - this.#group.began > groupTime) {
       this.#group = { began: now, calls: 0, wait: this.waiting() };
@@ -86,7 +89,7 @@ export class Transport {
     group.calls++;
     this.#calls++;
     try {
-      return await this.#callNodes(request, now + this.#timeout, true);
+      return await this.#callNodes(request, now + this.timeout, true);
     } finally {
       this.#calls--;
       --group.calls || group.wait.end();
