@@ -117,30 +117,86 @@ test("an absolute timeout", async (t) => {
   assert.ok(expires_in <= 601, `expires in ${expires_in} s`);
 });
 
-test("the import from connect-redis", async (t) => {
+/** Runs the first two steps of the guide's move from connect-redis. */
+const move = {
+  open: (oldStore) => sample("Move from another store", { HoldfastStore, oldStore }, "store"),
+  async sync(store, oldStore) {
+    const [, list] = /^\| connect-redis \| `(.*)` \|$/m.exec(readFileSync("../../../../docs/express.md", "utf8"));
+    const ids = await evaluate("", { oldStore }, list);
+    return evaluate(samples("Move from another store")[1], { store, ids }, "[synced, failed.length]");
+  },
+};
+
+/** An application on the old code, which prints its port. */
+const oldCode = `
+  import { RedisStore } from "connect-redis";
+  import express from "express";
+  import session from "express-session";
+  import { createClient } from "redis";
+  const store = new RedisStore({ client: await createClient({ socket: { path: process.argv[1] } }).connect() });
+  const app = express().use(session({ store, ...${JSON.stringify(settings)}, cookie: { maxAge: 3_600_000 } }));
+  app.get("/set", ({ session, query }, response) => response.send(Object.assign(session, query).user?.id));
+  app.get("/login", ({ session, query }, response) => response.send((session.user = { id: query.id }).id));
+  app.get("/logout", ({ session }, response) => session.destroy(() => response.end()));
+  const server = app.listen(0, "127.0.0.1", () => console.log(server.address().port));`;
+
+test("the move from connect-redis, next to a process on the old code", async (t) => {
   const path = `${process.env.SHOP_DIR}/redis`;
   const server = spawn("redis-server", ["--port", "0", "--unixsocket", path, "--save", ""]);
   const redis = await createClient({ socket: { path } }).on("error", () => {}).connect();
-  t.after(() => (redis.destroy(), server.kill()));
-  const store = newStore();
-  await assert.rejects(store.importFromRedis(redis), /no key in Redis begins with "sess:"/);
-  const rolling = { ...settings, rolling: true, cookie: { maxAge: 3_600_000 } };
-  const { get, jar } = await serve(t, express().use(session({ store: new RedisStore({ client: redis }), ...rolling })));
-  await get("/set?userId=imported");
-  const [key] = await redis.keys("*"); // a session that has been rolling for long has a past expiry in its value
-  await redis.set(key, (await redis.get(key)).replace(/"expires":"\d+/, '"expires":"2001'), { KEEPTTL: true });
+  const child = spawn(process.execPath, ["--input-type=module", "--eval", oldCode, path], { stdio: ["ignore", "pipe", "inherit"] });
+  t.after(() => (child.kill(), redis.destroy(), server.kill()));
+  const before = visitor(`http://127.0.0.1:${Number(await once(child.stdout, "data"))}`);
+  const open = (store) => {
+    const app = express().use(session({ store, ...settings, cookie: { maxAge: 3_600_000 } }));
+    app.get("/set", ({ session }, response) => response.send(session.user?.id));
+    app.get("/login", ({ session, query }, response) => response.send((session.user = { id: query.id }).id));
+    return shop(t, app);
+  };
+  const logIn = async (visit, id, cookies = new Map()) => (await visit(cookies, `/login?id=${id}`), cookies);
+  const users = (visit, ...browsers) => Promise.all(browsers.map((browser) => visit(browser)));
+
+  const [ada, idle, leavesOld, leavesNew, revoked, unseen] = await Promise.all(
+    ["first", "idle", "old", "new", "revoked", "unseen"].map((id) => logIn(before, `move-${id}`)),
+  );
+  for (const key of await redis.keys("*")) {
+    // A session that has been extended for long has a past expiry in its value.
+    await redis.set(key, (await redis.get(key)).replace(/"expires":"\d+/, '"expires":"2001'), { KEEPTTL: true });
+  }
   await redis.mSet({ "sess:broken": "{", "sess:large": JSON.stringify({ x: "x".repeat(600_000) }), cache: "1" });
 
-  assert.deepEqual(await sample("Switch from connect-redis", { store, redis }, "[imported, failed.length]"), [1, 2]);
-  await assert.rejects(store.importFromRedis(redis), /could undo logouts/);
-  assert.equal(await (await serve(t, express().use(session({ store, ...rolling })), jar)).get("/set"), "imported");
-  assert.equal((await holdfast.user("imported").revokeAll()).revoked, 1);
+  await new HoldfastStore().clear(); // other samples use the default namespace too
+  const oldStore = new RedisStore({ client: redis });
+  const store = await move.open(oldStore);
+  const during = await open(store);
+  assert.deepEqual(await users(during, ada, ada, ada), ["move-first", "move-first", "move-first"]);
+  await users(during, leavesOld, leavesNew, revoked);
+  const bob = await logIn(during, "move-bob");
+  assert.equal(await before(bob), "move-bob");
+  await logIn(before, "move-ada", ada);
+  assert.equal(await during(ada), "move-ada", "a change on the old code is lost");
+  await before(leavesOld, "/logout");
+  await during(leavesNew, "/logout");
+  await store.revokeAll("move-unseen");
+  assert.deepEqual([await during(leavesOld), await before(leavesNew)], ["", ""]);
+  await holdfast.user("move-revoked").revokeAll();
+
+  assert.deepEqual(await move.sync(store, oldStore), [3, 2]);
+  const after = await open(new HoldfastStore({ user: ({ user }) => user?.id, linkSessions: true }));
+  for (const visit of [before, after]) {
+    assert.deepEqual(await users(visit, ada, bob, idle), ["move-ada", "move-bob", "move-idle"]);
+    assert.deepEqual(await users(visit, leavesOld, leavesNew, revoked, unseen), ["", "", "", ""]);
+  }
+  assert.equal((await holdfast.user("move-idle").revokeAll()).revoked, 1);
 });
 
 /** Serves an app with a logout. Returns a function that requests a page with a browser's cookies, which are in a Map. */
 async function shop(t, app) {
   app.get("/logout", ({ session }, response) => session.destroy(() => response.end()));
-  const { url } = await serve(t, app);
+  return visitor((await serve(t, app)).url);
+}
+
+function visitor(url) {
   return async (cookies, path = "/set") => {
     const response = await fetch(url + path, { headers: { cookie: [...cookies.values()].join("; ") } });
     response.headers.getSetCookie().forEach((line) => cookies.set(line.split("=")[0], line.split(";")[0]));
@@ -184,7 +240,8 @@ test("from connect-redis and back", async (t) => {
 
   const store = new HoldfastStore({ user: ({ userId }) => userId, linkSessions: true });
   await store.clear(); // other samples use the default namespace too
-  await sample("Switch from connect-redis", { store, redis });
+  const oldStore = new RedisStore({ client: redis });
+  await move.sync(await move.open(oldStore), oldStore);
   visit = await open(store);
   assert.deepEqual([await visit(ada), await visit(eve)], ["ada", "eve"]);
   await visit(bob, "/set?userId=bob");
