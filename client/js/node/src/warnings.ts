@@ -7,6 +7,11 @@ const warningInterval = 60_000;
 /** Present in `globalThis` once the missing key has been logged. Bundlers load several copies of this package. */
 const keyMissing = Symbol.for("@holdfast/node key missing");
 
+/** Returns a function that calls the option `warn`. If that is async and rejects, the console gets the message. */
+export function logWith(warn: ((message: string) => void) | undefined): (message: string) => void {
+  return (message) => void Promise.resolve((warn ?? console.warn)(message)).catch(() => console.warn(message));
+}
+
 /** Logs what an application's developer or operator must know. */
 export class Warnings {
   readonly log: (message: string) => void;
@@ -14,7 +19,7 @@ export class Warnings {
   #last = -Infinity;
 
   constructor(log: ((message: string) => void) | undefined, addresses: readonly string[]) {
-    this.log = log ?? ((message) => console.warn(message));
+    this.log = logWith(log);
     this.#addresses = addresses;
   }
 

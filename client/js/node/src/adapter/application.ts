@@ -4,6 +4,7 @@ import type { Items } from "../surface.js";
 import { synchronous } from "../synchronous.js";
 import type { TokenSource } from "../tokens/source.js";
 import type { AnyData, ShortToken, ShortTokenRequest } from "../types.js";
+import { logWith } from "../warnings.js";
 import { Browser, signedIn } from "./browser.js";
 import { CookieSettings } from "./cookie.js";
 import type { Arrival, Cookies } from "./cookies.js";
@@ -55,7 +56,7 @@ export class Application<Data extends object = AnyData> {
     this.cookie = new CookieSettings(options.cookie, this.secure);
     this.origins = new Origins(options.trustedOrigins);
     this.#proxies = options.trustedProxies === undefined ? undefined : new Proxies(options.trustedProxies);
-    this.#warn = options.warn ?? ((message) => console.warn(message));
+    this.#warn = logWith(options.warn);
     this.streamLimit = new StreamLimit(options.maxStreams, this.#warn);
   }
 

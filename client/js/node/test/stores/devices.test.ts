@@ -122,11 +122,23 @@ test("the wrong name for a client gets an error with the right one", () => {
 
 test("the store uses node:http, unless it's given `fetch`", async () => {
   const twin = createTwin();
-  const node = createServer((_, response) => response.setHeader("content-type", "application/json").end('{"keys":["a"]}'));
+  const headers = { "content-type": "application/json", "holdfast-index": "1", "holdfast-request-id": "a" };
+  const node = createServer((_, response) => response.writeHead(200, headers).end('{"keys":["a"]}'));
   vi.stubEnv("HOLDFAST_ADDR", await listen(node));
   vi.stubEnv("HOLDFAST_KEY", twin.key);
   vi.stubGlobal("fetch", twin.fetch);
   onTestFinished(() => void (vi.unstubAllGlobals(), vi.unstubAllEnvs()));
   expect(await new HoldfastStore().length()).toBe(1);
   expect(await new HoldfastStore({ fetch }).length()).toBe(0);
+});
+
+test("an async `warn` that rejects leaves its message to the console", async () => {
+  const logged = new Promise((resolve) => {
+    const warn = vi.spyOn(console, "warn").mockImplementation(resolve);
+    onTestFinished(() => warn.mockRestore());
+  });
+  const { key, fetch } = createTwin();
+  const { store } = open({ holdfast: new Holdfast({ key, fetch, warn: () => Promise.reject(new Error("unhandled")) }) });
+  await store.get("a", () => Promise.reject(new Error("the callback fails")));
+  expect(await logged).toContain("the callback fails");
 });

@@ -57,7 +57,7 @@ test("the export counts each session that it can't copy", async () => {
 function afterListing(happen: () => void): HoldfastStore {
   let isFirst = true;
   return open({}, async (url, init) => {
-    const response = await twin.fetch(url, init);
+    const response = await twin.fetch(String(url).replace("values=true", ""), init); // older nodes list only the keys
     if (isFirst) {
       happen();
     }
