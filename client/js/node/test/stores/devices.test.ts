@@ -40,7 +40,7 @@ async function serve(store: HoldfastStore, meanwhile: () => unknown = () => {}) 
     .get("/devices", async (request, response) => void response.json(await store.devices(request)))
     .get("/", ({ session }, response) => void response.json(session));
   const url = await listen(createServer(app));
-  return async (browser: { cookie: string }, path: string): Promise<any> => {
+  return async (browser: { cookie: string }, path: string): Promise<{ user?: string; cart?: string; cookie: { originalMaxAge: number } }> => {
     const response = await fetch(url + path, { headers: { ...browser, "user-agent": "Mozilla/5.0 (X11; Linux) Firefox/130.0" } });
     browser.cookie = response.headers.getSetCookie()[0]?.split(";")[0] ?? browser.cookie;
     return JSON.parse((await response.text()) || "null");
