@@ -117,8 +117,8 @@ test("changes in both stores are merged, and a removal wins", async () => {
   const without = open({ from: undefined });
   await without.set("id", Object.assign((await without.get("id"))!, { user: "bob", plan: "pro" }));
   old.put("id", { cart: ["tea"] });
-  for (const { cookie: _, ...fields } of [await store.get("id"), JSON.parse(old.texts.get("id")!)]) {
-    expect(fields).toEqual({ plan: "pro", cart: ["tea"] });
+  for (const session of [await store.get("id"), JSON.parse(old.texts.get("id")!)]) {
+    expect(session).toEqual({ cookie: expect.anything(), plan: "pro", cart: ["tea"] });
   }
 });
 
@@ -128,7 +128,9 @@ test.each([true, false])("after a copy that failed halfway, the old store decide
   refuses = (request, body) => request.includes("sign-ins") && body.startsWith("{");
   await expect(store.get("id")).rejects.toThrow("the session store failed");
   refuses = () => false;
-  isLogout && old.texts.clear();
+  if (isLogout) {
+    old.texts.clear();
+  }
   expect((await store.get("id"))?.user).toBe(isLogout ? undefined : "ada");
 });
 
