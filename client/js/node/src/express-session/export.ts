@@ -1,6 +1,6 @@
-import { HoldfastError } from "../errors.js";
 import type { Found } from "../stores/sessions.js";
 import type { Listed } from "../stores/texts.js";
+import { reasonToSkip } from "./calls.js";
 import type { Core } from "./core.js";
 import { type ExportedSession, type RedisClient, writeToRedis } from "./redis.js";
 import type { Stored } from "./stored.js";
@@ -35,12 +35,4 @@ async function exportOne(core: Core, { name, found }: Listed<Found<Stored>>): Pr
     );
   }
   return { sid, text: (core.options.serializer ?? JSON).stringify(await core.restore(found)), expires: found.expires };
-}
-
-/** Returns why `sync` or an export skips one session. Throws the error if it would affect all sessions. */
-export function reasonToSkip(error: unknown): string {
-  if (error instanceof HoldfastError && error.code !== "payload_too_large") {
-    throw error;
-  }
-  return error instanceof SyntaxError ? "the value isn't JSON" : String(error);
 }
