@@ -25,8 +25,11 @@ async function listen(server: Server): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
+type Page = { user?: string; cart?: string; cookie: { originalMaxAge: number } };
+type Get = (browser: { cookie: string }, path: string) => Promise<Page>;
+
 /** Serves a shop, and returns a function that requests a page with a browser's cookie. */
-async function serve(store: HoldfastStore, meanwhile: () => unknown = () => {}) {
+async function serve(store: HoldfastStore, meanwhile: () => unknown = () => {}): Promise<Get> {
   const app = express()
     .use(expressSession({ store, secret: "secret", resave: false, saveUninitialized: false }))
     .get("/login", ({ session }, response) => {
@@ -40,7 +43,7 @@ async function serve(store: HoldfastStore, meanwhile: () => unknown = () => {}) 
     .get("/devices", async (request, response) => void response.json(await store.devices(request)))
     .get("/", ({ session }, response) => void response.json(session));
   const url = await listen(createServer(app));
-  return async (browser: { cookie: string }, path: string): Promise<{ user?: string; cart?: string; cookie: { originalMaxAge: number } }> => {
+  return async (browser, path) => {
     const response = await fetch(url + path, { headers: { ...browser, "user-agent": "Mozilla/5.0 (X11; Linux) Firefox/130.0" } });
     browser.cookie = response.headers.getSetCookie()[0]?.split(";")[0] ?? browser.cookie;
     return JSON.parse((await response.text()) || "null");
