@@ -1,8 +1,11 @@
+import fastifyCookie from "@fastify/cookie";
+import fastifySession from "@fastify/session";
 import { Holdfast } from "@holdfast/node";
 import { HoldfastStore, type HoldfastStoreOptions } from "@holdfast/node/express-session";
 import { createTwin, type Twin } from "@holdfast/node/testing";
 import { type SessionData, Store } from "express-session";
-import { beforeEach, expect, onTestFinished, test } from "vitest";
+import fastify from "fastify";
+import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { Shop } from "./express-session.js";
 
 type Done = (error?: unknown, session?: SessionData | null) => void;
@@ -140,9 +143,55 @@ test("an outage of the old store is an error, and no logout", async () => {
   await store.get("id");
   old.error = new Error("down");
   await expect(store.get("id")).rejects.toThrow("down");
-  expect(await store.sync(["id"])).toEqual({ synced: 0, failed: ["Error: down"] });
+  await expect(store.sync(["id"])).rejects.toThrow("down");
   old.error = undefined;
   expect(await store.get("id")).toMatchObject({ user: "ada" });
+});
+
+test("sync skips a damaged session, and copies the others", async () => {
+  old.put("id", { user: "ada" });
+  old.texts.set("damaged", "{");
+  expect(await open().sync(["damaged", "id"])).toEqual({ synced: 1, failed: ["the value isn't JSON"] });
+});
+
+test.each(["old", "Holdfast"])("a logout that fails in one store stays final once that's back (%s)", async (down) => {
+  const store = open();
+  old.put("id", { user: "ada" });
+  await store.get("id");
+  if (down === "old") {
+    vi.spyOn(old, "destroy").mockImplementationOnce((_, done) => done(new Error("down")));
+  }
+  refuses = () => down === "Holdfast";
+  await expect(store.destroy("id")).rejects.toThrow();
+  refuses = () => false;
+  expect([await store.get("id"), old.texts.size, await store.length()]).toEqual([null, 0, 0]);
+});
+
+test.each([true, false])("signOutDevice ends one session in both stores (linkSessions: %s)", async (linkSessions) => {
+  const store = open({ linkSessions });
+  ["here", "there"].forEach((id) => old.put(id, { user: "ada" }));
+  await store.sync(["here", "there"]);
+  const request = { sessionID: "here", session: await store.get("here") } as never;
+  const other = (await store.devices(request)).find(({ is_current }) => !is_current)!;
+  expect([await store.signOutDevice(request, other.id), [...old.texts.keys()]]).toEqual([true, ["here"]]);
+  expect([await store.get("there"), await store.get("here")]).toMatchObject([null, { user: "ada" }]);
+});
+
+test("a logout token for a user ends their seen and unseen sessions", async () => {
+  const store = open();
+  Object.entries({ seen: "ada", unseen: "ada", other: "bob" }).forEach(([id, user]) => old.put(id, { user }));
+  await store.get("seen");
+  await store.deleteByLogoutToken({ sub: "ada" });
+  expect([...old.texts.keys()]).toEqual(["unseen", "other"]);
+  expect([await store.get("unseen"), await store.get("other")]).toMatchObject([null, { user: "bob" }]);
+});
+
+test("Fastify's first save says that `from` doesn't work there", async () => {
+  const app = fastify();
+  onTestFinished(() => app.close());
+  app.register(fastifyCookie).register(fastifySession, { store: open(), secret: "a".repeat(32), cookie: { secure: false } });
+  const { statusCode, body } = await app.get("/", async () => "page").inject("/");
+  expect([statusCode, body]).toEqual([500, expect.stringContaining("only with express-session")]);
 });
 
 test("the wait for another process's repair ends with the client's timeout", async () => {
