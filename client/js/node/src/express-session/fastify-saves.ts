@@ -5,6 +5,8 @@ import { requestOf } from "./pages.js";
 
 const oldFastify = "with this version of @fastify/session, `regenerate` can undo a revocation: upgrade to 11.2 or later";
 
+export const noMove = "the option `from` works only with express-session: remove it, and Fastify's users log in again";
+
 /** Saves the sessions of @fastify/session, which are recognized by their generation. */
 export class FastifySaves {
   readonly #core: Core;
@@ -16,7 +18,9 @@ export class FastifySaves {
 
   /** Since 11.2, Fastify calls `set` only for new sessions. */
   async set(sid: string, session: FastifySession): Promise<void> {
-    this.#refuseMove();
+    if (this.#core.move) {
+      throw new TypeError(noMove);
+    }
     if (session.sessionStoreId) {
       return this.#core.save("save", sid, session);
     }
@@ -36,18 +40,11 @@ export class FastifySaves {
   }
 
   async compareAndSet(sid: string, generation: string | undefined, session: SessionData): Promise<void> {
-    this.#refuseMove();
     if (!(await this.#replaceGeneration(sid, generation, session))) {
       throw Object.assign(new Error("the session has ended or was regenerated"), { code: "ENOENT" });
     }
     if (generationOf(session) !== generation) {
       this.#core.pages.of(requestOf(session)).isRenewed = true;
-    }
-  }
-
-  #refuseMove(): void {
-    if (this.#core.move) {
-      throw new TypeError("the option `from` works only with express-session: remove it, and Fastify's users log in again");
     }
   }
 

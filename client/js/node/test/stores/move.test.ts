@@ -186,12 +186,13 @@ test("a logout token for a user ends their seen and unseen sessions", async () =
   expect([await store.get("unseen"), await store.get("other")]).toMatchObject([null, { user: "bob" }]);
 });
 
-test("Fastify's first save says that `from` doesn't work there", async () => {
+test("Fastify doesn't start with `from`", async () => {
   const app = fastify();
-  onTestFinished(() => app.close());
-  app.register(fastifyCookie).register(fastifySession, { store: open(), secret: "a".repeat(32), cookie: { secure: false } });
-  const { statusCode, body } = await app.get("/", async () => "page").inject("/");
-  expect([statusCode, body]).toEqual([500, expect.stringContaining("only with express-session")]);
+  app.register(fastifyCookie).register(fastifySession, { store: open(), secret: "a".repeat(32) });
+  const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  await expect(app.ready()).rejects.toThrow("must implement compareAndSet");
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining("only with express-session"));
 });
 
 test("the wait for another process's repair ends with the client's timeout", async () => {
@@ -231,5 +232,4 @@ test("mistakes get errors", async () => {
   await expect(open().clear()).rejects.toThrow("has no `clear`");
   const ofFastify = { encryptedSessionId: "id", isModified: () => true } as never;
   await expect(open().set("id", ofFastify)).rejects.toThrow("only with express-session");
-  await expect(open().compareAndSet("id", "id", ofFastify)).rejects.toThrow("only with express-session");
 });
