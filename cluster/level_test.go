@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/holdfastdb/holdfast/internal/testing/must"
@@ -21,16 +20,17 @@ func (s *sim) install(known uint16, ids ...string) {
 
 // age makes nodes seem to have run for longer, because simulating a day of a cluster's heartbeats is slow.
 func (s *sim) age(by time.Duration, ids ...string) {
-	synctest.Wait()
 	for _, id := range ids {
-		s.nodes[id].node.began = s.nodes[id].node.began.Add(-by)
+		n := s.nodes[id].node
+		n.began.Store(new(n.began.Load().Add(-by)))
 	}
+	s.leader().node.membership.windowCheck = time.Time{}
 }
 
-// wantLevel checks which level the leader allows once it has looked at the members again.
+// wantLevel checks which level the leader allows once it has heard from the members.
 func (s *sim) wantLevel(when string, want uint16) {
 	s.t.Helper()
-	time.Sleep(time.Minute)
+	time.Sleep(5 * time.Second)
 	if got := s.leader().node.MemberLevel(); got != want {
 		s.t.Errorf("%s: the leader allows level %d, want %d", when, got, want)
 	}
@@ -84,7 +84,7 @@ func TestRollbackWindow_FollowsTheNodesClock(t *testing.T) {
 		s.install(2, "n1")
 		time.Sleep(23*time.Hour + 55*time.Minute)
 		s.wantLevel("just before the day ends", 1)
-		time.Sleep(5 * time.Minute)
+		time.Sleep(6 * time.Minute)
 		s.wantLevel("after the day", 2)
 	})
 }
