@@ -131,7 +131,7 @@ var adminOperations = func() (all []*operation) {
 		{"rotateClusterKey", "POST /cluster/key/nothing/", "", operators},
 		{"revokeAllSessions", "POST /cluster/sessions/revoke-all/?dry_run", "", admins},
 		{"eraseUser", "POST /cluster/users/erase/", `{"user_id":"nobody"}`, admins},
-		{"finish an upgrade", "POST /cluster/finish-upgrade/", "", operators},
+		{"finishUpgrade", "POST /cluster/finish-upgrade/", "", operators},
 		{"sweep", "POST /cluster/sweep/", "", operators},
 		{"saveSnapshot", "GET /cluster/snapshot/", "", admins},
 		{"restoreSnapshot", "PUT /cluster/snapshot/", "no archive", operators},
