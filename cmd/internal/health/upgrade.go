@@ -20,7 +20,7 @@ func Upgrade(s clusterstatus.Status) []Finding {
 	if until, err := time.Parse(time.RFC3339, s.RollbackUntil); err == nil {
 		return []Finding{Warning("upgrade",
 			"check your apps, then run holdfast cluster finish-upgrade, or go back to a release with feature level "+fmt.Sprint(s.FeatureLevel)+"; "+
-				"the upgrade finishes by itself only after a day in which no node restarts",
+				"the upgrade finishes by itself only after a day in which no node restarts or is removed",
 			"you can roll back the upgrade until %s, and %s waits until then", until.Format("2006-01-02 15:04 MST"), describeLevel(s.NextLevel))}
 	}
 	down := slices.IndexFunc(s.Members, func(m clusterstatus.Member) bool { return m.State == clusterstatus.StateDown })

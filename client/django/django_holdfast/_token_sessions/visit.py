@@ -241,7 +241,7 @@ class Visit:
         """Returns the tokens of the browser's other cookies. A logout ends their sessions too, because it can't delete
         cookies of another domain or path.
         """
-        return cookies.others(self._request) if self.token()[1] and not cookies.acting(self._request) else []
+        return cookies.others(self._request) if self.token()[1] and not self.is_acting else []
 
     def logged_out(self) -> None:
         self.rotated(None)

@@ -84,7 +84,7 @@ test("after an impersonation has ended, writes get no session instead of the sta
   expect(await browser.act(() => sessions.auth())).toMatchObject({ user_id: "ada" });
 });
 
-test.each([false, true])("a logout on staff's own page ends their session (everywhere: %s)", async (everywhere) => {
+test("after an impersonation, a logout ends the staff member's session, but not everywhere", async () => {
   const twin = createTwin();
   const { auth, signIn, impersonate, signOut } = createHoldfast({ client: twin });
   const browser = new Browser();
@@ -96,7 +96,9 @@ test.each([false, true])("a logout on staff's own page ends their session (every
   await browser.act(() => impersonate({ user_id: "grace", reason: "ticket 8" }));
   await twin.user("grace").revokeAll();
   expect(await browser.render(() => auth())).toMatchObject({ user_id: "ada" });
-  await browser.act(() => signOut({ everywhere }));
+  await expect(browser.act(() => signOut({ everywhere: true }))).rejects.toMatchObject({ status: 401 });
+  expect((await twin.user("ada").sessions()).sessions).toHaveLength(1);
+  await browser.act(() => signOut());
   expect([(await twin.user("ada").sessions()).sessions, [...browser.cookies.keys()]]).toEqual([[], []]);
 });
 
