@@ -80,7 +80,7 @@ const partitioned = "; Partitioned"
 // indexSuffix is appended to the token cookie's name to form the index cookie's name.
 const indexSuffix = "-index"
 
-// actingSuffix does the same for the cookie of an impersonation.
+// actingSuffix turns the session cookie's name into that of an impersonation's cookie.
 const actingSuffix = "-acting"
 
 func (j *cookieJar) line(name, value string, maxAge int64) string {

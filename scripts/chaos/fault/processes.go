@@ -67,7 +67,7 @@ func upgradeAndRollBack(ctx context.Context, s *Injection) error {
 	if err := s.switchRelease(ctx, false); err != nil {
 		return err
 	}
-	// A feature level that rises too early must have time to do so.
+	// Wait before the rollback, so that a feature level that rises too early shows.
 	if err := harness.Pause(ctx, 6*time.Second); err != nil {
 		return err
 	}
