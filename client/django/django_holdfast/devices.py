@@ -14,6 +14,7 @@ from ._site.requests import plain
 from ._token_sessions import stepup
 from ._token_sessions.visit import Visit
 from .client import SessionInvalidError
+from .client.outage import keep_waiting
 from .models import UserSession
 from .services import SessionService
 
@@ -30,6 +31,7 @@ def list_devices(request: HttpRequest) -> List[UserSession]:
     return devices
 
 
+@keep_waiting()
 def log_out_device(request: HttpRequest, session_id: str) -> bool:
     """Ends one of the sessions that :func:`list_devices` returns, and reports whether the user had a session with this
     id. It never ends another user's session, so the id may come from the browser.

@@ -8,6 +8,7 @@ from types import SimpleNamespace
 from typing import Any, Optional
 
 from .client import HoldfastError, Items
+from .client.outage import keep_waiting
 
 _LEASE = 60  # seconds by which a lock without a timeout outlives its holder
 _RENEW_EVERY = 10  # seconds, so that several renewals in a row may fail
@@ -109,6 +110,7 @@ class Lock:
                 return False
             time.sleep(sleep)
 
+    @keep_waiting()
     def release(self) -> None:
         """Releases the lock. Raises a LockError if it has expired, because another holder may have had it since."""
         etag = self._etag()
@@ -126,6 +128,7 @@ class Lock:
         item = self._items.get(self._key)
         return item is not None and item.etag == getattr(self._held, "etag", None)
 
+    @keep_waiting()
     def extend(self, additional_time: float, replace_ttl: bool = False) -> bool:
         """Adds seconds to the time after which the lock expires. With ``replace_ttl``, it expires after
         ``additional_time`` from now. Raises a LockError if it has expired already. The lock is no longer renewed.

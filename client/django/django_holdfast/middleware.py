@@ -18,7 +18,7 @@ from ._site.conf import setting
 from ._site.requests import authorization, state_of
 from ._token_sessions import owner, responses
 from ._token_sessions.visit import Visit
-from .client import HoldfastError, ImpersonatedError, SessionInvalidError, reports
+from .client import HoldfastError, ImpersonatedError, SessionInvalidError, outage, reports
 from .client.browser.requirements import IMPERSONATED, Refusal
 from .client.errors import is_outage, is_rejection
 from .services import SessionService
@@ -76,6 +76,7 @@ class SessionMiddleware(middleware.SessionMiddleware):
     def process_request(self, request):
         super().process_request(request)
         ending.begin_request()
+        outage.begin_request()  # under ASGI, Django 5 sends request_started in a context of its own
         names = settings.SESSION_COOKIE_NAME, setting("IMPORTED_COOKIE")
         in_header = authorization(request).rpartition(" ")[2]
         reports.other_secrets.set((in_header, *(request.COOKIES.get(name, "") for name in names)))
@@ -111,8 +112,8 @@ class SessionMiddleware(middleware.SessionMiddleware):
         was_used = getattr(getattr(request, "session", None), "accessed", False)  # the save sets it too
         owner.before_save(request, has_failed=response.status_code >= 500)
         try:
-            outage = state_of(request, _Outage).error
-            response = unavailable(outage) if outage else super().process_response(request, response)
+            failure = state_of(request, _Outage).error
+            response = unavailable(failure) if failure else super().process_response(request, response)
         except HoldfastError as error:
             if error.code == "session_limit":
                 response = self.process_exception(request, error)

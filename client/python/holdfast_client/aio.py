@@ -3,6 +3,7 @@
 import asyncio
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextvars import copy_context
 from functools import partial, wraps
 from typing import TYPE_CHECKING, Any, Awaitable, Callable, Generic, Mapping, Optional, TypeVar, cast
 
@@ -38,7 +39,7 @@ async def in_thread(call: Callable[[], T]) -> T:
         QUEUED.set(queued)
         return call()
 
-    return await asyncio.get_running_loop().run_in_executor(_threads(), run)
+    return await asyncio.get_running_loop().run_in_executor(_threads(), copy_context().run, run)
 
 
 _GET = Sessions.get

@@ -26,6 +26,8 @@ _HEAD = re.compile(r"HTTP/1\.1 ([2-5]\d\d) .*")
 async def attempt(transport: Transport, request: Request) -> Optional[Answer]:
     """Makes the first attempt of a GET request. Returns None if the transport must send the request."""
     node, began = transport.next(), time.monotonic()
+    if transport.left_in_outage() < transport.timeout:
+        return None
     lines = [f"GET {request.path} HTTP/1.1", f"Host: {node.address.partition('//')[2]}"]
     lines.append("Accept-Encoding: identity")  # without it, a proxy may compress the response
     lines += [f"{name}: {value}" for name, value in request.headers.items()]

@@ -8,12 +8,12 @@ from __future__ import annotations
 from functools import wraps
 from typing import Any, Callable
 
-from django.core.signals import request_started
+from django.core.signals import request_finished, request_started
 from django.middleware.cache import CacheMiddleware, UpdateCacheMiddleware
 from django.utils.cache import has_vary_header, patch_vary_headers
 from django.views.debug import ExceptionReporter
 
-from ..client import reports
+from ..client import outage, reports
 from .requests import plain, state_of
 
 TOKEN_HEADERS = ("Authorization", "Cookie")
@@ -26,6 +26,8 @@ def install() -> None:
     _wrap(UpdateCacheMiddleware, "process_response", _vary_on_token)
     reports.watch_sentry()
     request_started.connect(lambda **_: reports.watch_sentry(), weak=False)
+    request_started.connect(lambda **_: outage.begin_request(), weak=False)
+    request_finished.connect(lambda **_: outage.end_request(), weak=False)
 
 
 class _Use:

@@ -24,6 +24,7 @@ from .._site import users
 from .._site.conf import get_holdfast, setting
 from ..client import HoldfastError, NotFoundError
 from ..client.errors import is_outage
+from ..client.outage import keep_waiting
 from ..client.sessions import SESSIONS
 from ..sessions import ending
 from . import operations, passwords
@@ -133,6 +134,7 @@ class _Lockout:
     def __init__(self, user_id: str, end_sessions: Callable[[str], None]) -> None:
         self._user_id, self._end_sessions, self._has_run = user_id, end_sessions, False
 
+    @keep_waiting()
     def __call__(self) -> None:
         if self._has_run:
             return

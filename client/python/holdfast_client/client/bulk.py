@@ -2,6 +2,7 @@
 
 from collections import deque
 from concurrent.futures import ThreadPoolExecutor
+from contextvars import copy_context
 from functools import partial
 from itertools import chain, islice
 from typing import Any, Callable, Deque, Iterable, Iterator, List, Optional, Tuple, TypeVar, Union
@@ -117,7 +118,7 @@ def concurrently(function: Callable[[T], R], values: Iterable[T], most: int) -> 
             if len(results) == most:  # queue nothing, or an outage would take two timeouts to report
                 yield results.popleft()()
             try:
-                results.append(pool.submit(function, value).result)
+                results.append(pool.submit(copy_context().run, function, value).result)
             except RuntimeError:  # pools accept no work once the main thread has ended
                 results.append(partial(function, value))
         while results:

@@ -16,7 +16,7 @@ from .logindex import later
 from .node import Answer
 from .pasted import pasted_addresses, pasted_key
 from .process import PerProcess, process_lock
-from .transport import Request, Transport, logger
+from .transport import BATCH, Request, Transport, logger
 
 DEFAULT_ADDRESS = "http://127.0.0.1:8080"
 
@@ -136,7 +136,7 @@ class Holdfast:
             # The batch's own Idempotency-Key only tells load balancers that they may send it again.
             headers = {**shared, "Content-Type": "application/json", "Idempotency-Key": unique}
             try:
-                results = json.loads(self._call("POST", "/api/batch/", headers, body.encode()).body)["results"]
+                results = json.loads(self._call("POST", BATCH, headers, body.encode()).body)["results"]
             except UnavailableError:
                 raise
             except HoldfastError:

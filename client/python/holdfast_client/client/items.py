@@ -10,6 +10,7 @@ from urllib.parse import quote
 
 from .errors import OMITTED, HoldfastError, NotFoundError, VersionConflictError, require
 from .node import Answer
+from .outage import keep_waiting
 
 LONGEST = 400 * 24 * 3600  # maximum lifetime of an item in seconds; browsers have the same limit for cookies
 LARGEST = 512 * 1024  # maximum size of a value in bytes
@@ -206,6 +207,7 @@ class Items:
             if not cursor:
                 return
 
+    @keep_waiting()
     def delete_owned(self, owner) -> int:
         """Deletes all items of an owner atomically, and returns their number."""
         return json.loads(self._holdfast.write("DELETE", self._path, query={"owner": whole(owner)}).body)["deleted"]

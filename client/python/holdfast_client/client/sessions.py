@@ -9,6 +9,7 @@ from .browser.requirements import Duration, parse_duration
 from .errors import OMITTED, HoldfastError, SessionInvalidError, require
 from .holdfast import Holdfast
 from .node import Answer
+from .outage import keep_waiting
 
 SESSIONS = "/api/sessions/"
 CURRENT = "/api/sessions/current/"
@@ -171,10 +172,12 @@ class Sessions(Generic[UserSession]):
         """
         return str(json.loads(self._client.ask(CURRENT + "access-token/", {}, of(token)).body)["access_token"])
 
+    @keep_waiting()
     def end(self, token: str) -> None:
         """Ends a session. Does nothing if it has already ended."""
         self._client.write("DELETE", CURRENT, None, of(token))
 
+    @keep_waiting()
     def end_by_id(self, session_id: str, *, current: str = OMITTED) -> None:
         """Ends the session with this ``id``, for example of a device that the user has lost. With the token ``current``,
         it must be a session of the same user. Raises a NotFoundError if there is none.
@@ -182,6 +185,7 @@ class Sessions(Generic[UserSession]):
         path = f"{SESSIONS}by-id/{quote(session_id, safe='')}/"
         self._client.write("DELETE", path, None, _acting(current))
 
+    @keep_waiting()
     def end_all(self, user_id: Optional[str] = None, *, keep: str = "", current: str = OMITTED) -> int:
         """Ends all sessions of a user, except the one with the token ``keep``, and returns their number. Once this
         returns, every node rejects them. With the token ``current``, the call has only the rights of that session.

@@ -14,8 +14,9 @@ from functools import lru_cache, partial
 from itertools import chain, repeat
 from typing import Dict, Optional, Set
 
-from .errors import PASSING, UnavailableError, refusal
+from .errors import PASSING, HoldfastError, UnavailableError, refusal
 from .node import OVERDUE_TIME, Answer, Node, Patience, parse_address
+from .outage import Outage, may_stop_waiting
 
 REST_TIME = 1.0  # seconds between a node's failure and the next readiness check
 READY_TIME = 1.0  # timeout of a readiness check in seconds
@@ -43,6 +44,9 @@ SLOW_ROUTES = re.compile(
 SMALL_PUT = 64 * 1024  # a put of several items is quick, like a single one, if its body has at most this many bytes
 # The requests that wait their turn on a busy node. Logouts and rotations don't.
 SAVES = re.compile(r"PATCH /api/|PUT /api/items/|POST /api/.*/(create|increment)/(\?|$)")
+# A cheap read that checks a node in an outage. /readyz wouldn't do: if a proxy blocked it, the outage would never end.
+OUTAGE_CHECK = "/api/sessions/?user_id=holdfast-check&limit=1"
+BATCH = "/api/batch/"  # responds with 200 even if all its calls fail
 
 # When the current call began to wait for its thread, on the monotonic clock. Only the client for asyncio sets it.
 QUEUED: "ContextVar[float]" = ContextVar("queued", default=math.inf)
@@ -77,7 +81,8 @@ class Transport:
 
     A process keeps using one node, drawn at random, because that node already has the process's own writes. A node that
     failed is skipped until a check finds that it is ready. Checks run in short-lived threads, and only calls start
-    them: an idle process sends nothing. A slow node may well be ready, so it becomes the last choice for a while.
+    them: an idle process sends nothing, except for the checks of an :class:`.Outage`. A slow node may well be ready, so
+    it becomes the last choice for a while.
     """
 
     def __init__(self, addresses, timeout, attempt_timeout, tls) -> None:
@@ -88,11 +93,13 @@ class Transport:
         self.attempt_timeout = attempt_timeout
         self._process = os.getpid()
         self._answered = 0.0  # the time of the last response, on the monotonic clock
+        self._worked = 0.0  # the time of the last response that shows that the cluster works
         self._is_silent = False  # whether the log says so
         self._earned = 0  # the retries that successful saves have earned since a save was last overdue
         self._turn = -math.inf  # when a retry last took a turn
         self._quick: Dict[str, float] = {}  # when the last quick success of each kind ended
         self._scouted: Set[str] = set()  # the kinds of which an attempt has been overdue since then
+        self._outage: Optional[Outage] = None
 
     def call(self, request) -> Answer:
         """Returns the response of a node, which may be a rejection. Raises an UnavailableError if no node can answer in
@@ -135,12 +142,16 @@ class Transport:
         return self.attempt_timeout / 3 if local else self.attempt_timeout
 
     def _call(self, request: Request, limit: float) -> Answer:
-        deadline = time.monotonic() + self._time_left(request, min(limit, self.timeout))
+        called = time.monotonic()
+        deadline = called + self._time_left(request, min(limit, self.timeout))
         while True:
             node, began = self.next(), time.monotonic()
+            outage, left = self._outage, self.left_in_outage()
+            if outage and left <= 0:
+                raise outage.error()
             answer = None
             try:
-                answer = node.exchange(request, self.begin(node, request, deadline - began))
+                answer = node.exchange(request, self.begin(node, request, min(deadline - began, left)))
                 if answer.status not in PASSING:
                     return answer
                 failure = refusal(answer)
@@ -152,10 +163,35 @@ class Transport:
             busy = failure.code == "overloaded" or failure.code != "no_leader" and time.monotonic() - began >= BUSY_TIME
             for pause in chain([self.pause(request.attempts)], repeat(TURN_INTERVAL)):
                 if time.monotonic() + pause >= deadline:
+                    self._suspect_outage(request, called)
                     raise failure
                 time.sleep(pause)
                 if not busy or request.kind != "save" or self._take_turn():
                     break
+
+    def left_in_outage(self) -> float:
+        """Returns the seconds until an outage makes the current call stop waiting. Usually they are infinite."""
+        outage = self._outage
+        return outage.time_left() if outage and may_stop_waiting() else math.inf
+
+    def _suspect_outage(self, request: Request, called: float) -> None:
+        """Starts to check the nodes after a web request's call has failed. The next success ends that."""
+        outage, key = self._outage, request.headers.get("Authorization")
+        if key and may_stop_waiting() and (outage is None or outage.is_over):
+            self._outage = Outage(max(called, self._worked), self.timeout, self.nodes, partial(self._check, key))
+
+    def _check(self, key: str, node: Node) -> Optional[HoldfastError]:
+        """Returns the error that a read gets from a node, or None if the node works or is only overloaded."""
+        request = Request("GET", OUTAGE_CHECK, {"Authorization": key})
+        try:
+            answer = node.exchange(request, Patience(min(self.attempt_timeout, self.timeout)))
+        except (OSError, http.client.HTTPException) as error:
+            return explain(node, error)
+        if answer.status not in PASSING:
+            node.failed = 0.0
+            return None
+        failure = refusal(answer)
+        return None if failure.code == "overloaded" else failure
 
     def _take_turn(self) -> bool:
         """Reports whether a save may be retried now, after its node seemed busy.
@@ -214,6 +250,9 @@ class Transport:
         elif answer is not None:
             self.answered(node)
         succeeded = answer is not None and answer.status < 400
+        if succeeded and request.path != BATCH:
+            self._worked = now
+            self._end_outage()
         if not request.is_quick:
             return
         if request.kind == "save" and now - began >= OVERDUE_TIME:
@@ -231,6 +270,11 @@ class Transport:
         node.failed = 0.0
         self._answered, self._is_silent = time.monotonic(), False
 
+    def _end_outage(self) -> None:
+        outage, self._outage = self._outage, None
+        if outage:
+            outage.is_over = True
+
     def timed(self, node: Node, began: float) -> None:
         """Records a slow attempt that has just ended. Attempts that overlap count as one."""
         now = time.monotonic()
@@ -245,6 +289,7 @@ class Transport:
             self.nodes = random.sample(self.nodes, len(self.nodes))  # otherwise all workers would use the same node
             for node in self.nodes:
                 node.forget()
+            self._end_outage()  # its threads stayed in the parent
         for node in self.nodes:
             node.tidy()
         if len(self.nodes) > 1:
