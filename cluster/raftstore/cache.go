@@ -61,7 +61,7 @@ func (c *logCache) add(logs []*raft.Log) {
 			c.entries, c.bytes = nil, 0
 		}
 		size := entrySize(l)
-		c.entries = append(c.entries, l)
+		c.entries = append(c.entries, new(*l)) // the leader's entry is part of Raft's future, and would keep its replies in memory
 		c.bytes += size
 		c.appended += size
 		c.sizes[l.Index%sizeHistory] = uint32(size)

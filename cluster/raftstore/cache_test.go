@@ -1,7 +1,9 @@
 package raftstore
 
 import (
+	"runtime"
 	"testing"
+	"weak"
 
 	"github.com/hashicorp/raft"
 	"pgregory.net/rapid"
@@ -13,6 +15,20 @@ func logsOf(first uint64, sizes ...int) []*raft.Log {
 		logs = append(logs, &raft.Log{Index: first + uint64(i), Data: make([]byte, size)})
 	}
 	return logs
+}
+
+func TestLogCache_DoesNotKeepReplies(t *testing.T) {
+	// Raft passes the address of a field of its future, which later gets the entry's replies.
+	future := &struct {
+		log     raft.Log
+		replies []byte
+	}{raft.Log{Index: 1}, make([]byte, 1<<20)}
+	c, replies := newLogCache(1000), weak.Make(&future.replies[0])
+	c.add([]*raft.Log{&future.log})
+	runtime.GC()
+	if kept, cached := replies.Value() != nil, c.get(1, new(raft.Log)); kept || !cached {
+		t.Errorf("the cache has the entry: %v, and its replies: %v", cached, kept)
+	}
 }
 
 // The cache must never return an entry that the log does not contain, or an entry whose
