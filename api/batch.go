@@ -13,10 +13,11 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/holdfastdb/holdfast/api/budget"
 	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -28,6 +29,9 @@ const (
 	maxBatchCalls = 64
 	// maxBatchLargeBytes limits the large items that one batch returns.
 	maxBatchLargeBytes = 2 << 20
+	// maxBatchWorkers limits the goroutines that run the calls of all batches, because each needs a large stack. Beyond that, a batch
+	// runs one call after the other.
+	maxBatchWorkers = 1024
 )
 
 var errBatchFull = session.ErrOverloaded.With("the other large items of this batch have filled its response: send this read again")
@@ -74,21 +78,43 @@ func (s *Server) batch(c *request.Call) error {
 	if err != nil {
 		return err
 	}
-	results := make([]batchResult, len(requests))
-	var all struct {
-		sync.WaitGroup
-		large atomic.Int64
+	results := s.runCalls(c, requests)
+	size := 0
+	for i := range results {
+		size += 512 + results[i].Len()*4/3
 	}
-	for i, r := range requests {
-		results[i].large = &all.large
-		all.Go(func() { results[i].record(s, r) })
-	}
-	all.Wait()
-	body := append(make([]byte, 0, 1024*len(results)), `{"results":[`...)
+	body := append(make([]byte, 0, size), `{"results":[`...)
 	for i := range results {
 		body = append(results[i].appendTo(body), ',')
 	}
 	return c.Respond(http.StatusOK, append(body[:len(body)-1], "]}\n"...))
+}
+
+// runCalls serves the calls of a batch.
+func (s *Server) runCalls(c *request.Call, requests []*http.Request) []batchResult {
+	results := make([]batchResult, len(requests))
+	memory := &batchMemory{share: c.Results(), until: c.Started.Add(session.MaxQueueTime), waiter: make(chan struct{}, 1)}
+	var workers sync.WaitGroup
+	for i, r := range requests {
+		result := &results[i]
+		result.memory = memory
+		if _, immediate := r.Context().(neverWait); immediate {
+			result.record(s, r)
+			continue
+		}
+		r = r.WithContext(session.WithQueueTime(c.Ctx, time.Since(c.Started))) // a call that begins late gets no more time
+		if s.batchWorkers.Add(1) > maxBatchWorkers {
+			s.batchWorkers.Add(-1)
+			result.record(s, r)
+			continue
+		}
+		workers.Go(func() {
+			defer s.batchWorkers.Add(-1)
+			result.record(s, r)
+		})
+	}
+	workers.Wait()
+	return results
 }
 
 // batchRequests reads the calls of a batch.
@@ -184,16 +210,59 @@ func belongsAlone(ctx context.Context, err error) bool {
 type batchResult struct {
 	status int
 	header http.Header
-	large  *atomic.Int64 // bytes of the large items in all results
 	bytes.Buffer
+
+	memory       *batchMemory
+	held, wanted int // see Hold
 }
 
-// Reserve counts a large item toward the limit of the batch.
-func (b *batchResult) Reserve(size int) error {
-	if b.large.Add(int64(size)) > maxBatchLargeBytes {
-		return errBatchFull
+// batchMemory is what the calls of one batch have read together.
+type batchMemory struct {
+	share  *budget.Share
+	until  time.Time     // when the calls stop waiting for a larger share
+	waiter chan struct{} // holds a value while a call waits for one
+
+	mu           sync.Mutex
+	waiting      bool // the share belongs to the call that waits
+	bytes, large int
+}
+
+// Hold implements session.Meter.
+func (b *batchResult) Hold(bytes int) error {
+	all := b.memory
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	more, large := bytes-b.held, 0
+	if bytes > session.SmallItemBytes {
+		large = more
 	}
+	switch total := all.bytes + more; {
+	case more <= 0:
+		return nil
+	case all.large+large > maxBatchLargeBytes:
+		return errBatchFull
+	case all.waiting || !all.share.Fits(total):
+		b.wanted = total
+		return session.ErrMustWait
+	}
+	b.held, all.bytes, all.large = bytes, all.bytes+more, all.large+large
 	return nil
+}
+
+// Await implements session.Meter. The batch keeps its share meanwhile, because its other calls keep their results.
+func (b *batchResult) Await(ctx context.Context) error {
+	all := b.memory
+	all.waiter <- struct{}{}
+	defer func() { <-all.waiter }()
+	all.setWaiting(true)
+	defer all.setWaiting(false)
+	return all.share.Reserve(ctx, b.wanted, time.Until(all.until))
+}
+
+func (m *batchMemory) setWaiting(waiting bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.waiting = waiting
 }
 
 func (b *batchResult) Header() http.Header    { return b.header }
@@ -220,7 +289,7 @@ func (b *batchResult) appendTo(dst []byte) []byte {
 	}
 	dst = bytes.TrimSuffix(dst, []byte(","))
 	if utf8.Valid(b.Bytes()) {
-		return append(request.AppendString(append(dst, `},"body":`...), b.String()), '}')
+		return append(session.AppendString(append(dst, `},"body":`...), b.Bytes()), '}')
 	}
 	return append(base64.StdEncoding.AppendEncode(append(dst, `},"body_base64":"`...), b.Bytes()), `"}`...)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/holdfastdb/holdfast/api/budget"
 	"github.com/holdfastdb/holdfast/api/figures"
 	"github.com/holdfastdb/holdfast/api/forward"
 	"github.com/holdfastdb/holdfast/api/internal/request"
@@ -136,6 +137,9 @@ func (c *Config) normalise() {
 }
 
 func (c *Config) setDefaults() {
+	if c.Budget == nil {
+		c.Budget = budget.New()
+	}
 	c.RequestTimeout = cmp.Or(c.RequestTimeout, defaultRequestTimeout)
 	c.HeaderTimeout = cmp.Or(c.HeaderTimeout, 5*time.Second)
 	c.ReadTimeout = cmp.Or(c.ReadTimeout, 10*time.Second)

@@ -50,7 +50,7 @@ func BenchmarkCost(b *testing.B) {
 		most    cost
 	}{
 		"login": {login, cost{allocations: 73, bytes: 9_200, rows: 9}}, // 6 rows for the session, and 3 for the entry
-		"read":  {read, cost{allocations: 11.5, bytes: 1000}},
+		"read":  {read, cost{allocations: 11.5, bytes: 1030}},
 	} {
 		b.Run(name, func(b *testing.B) {
 			const batch = 1000

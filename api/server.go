@@ -32,6 +32,11 @@ const maxHTTP2HeadBytes = 64 << 10
 // queues a reset behind the blocked write. The timeout equals the longest pause that a backup's download may make.
 const http2WriteTimeout = 30 * time.Second
 
+// http2Config lets every stream of a connection fill its buffer. Otherwise, bodies that wait for memory would block the others.
+var http2Config = http.HTTP2Config{
+	MaxConcurrentStreams: 128, MaxReceiveBufferPerStream: 64 << 10, MaxReceiveBufferPerConnection: 128 * 64 << 10, WriteByteTimeout: http2WriteTimeout,
+}
+
 // Server is the public HTTP server of one node.
 type Server struct {
 	cfg      Config
@@ -48,6 +53,7 @@ type Server struct {
 	calls    *request.Node
 	http     http.Server
 
+	batchWorkers       atomic.Int64 // see maxBatchWorkers
 	failuresLogged     *rate.Limiter
 	failuresSuppressed atomic.Int64 // since the last line of the access log
 
@@ -96,7 +102,7 @@ func New(cfg Config, services Services, cluster Cluster) (*Server, error) {
 		IdleTimeout:                  cfg.IdleTimeout,
 		ConnState:                    httpconn.ConnState,
 		MaxHeaderBytes:               maxHTTP2HeadBytes,
-		HTTP2:                        &http.HTTP2Config{MaxConcurrentStreams: 128, WriteByteTimeout: http2WriteTimeout},
+		HTTP2:                        new(http2Config),
 		ErrorLog:                     slog.NewLogLogger(netHTTPLog{cfg.Logger.Handler()}, slog.LevelWarn),
 	}
 	if cfg.TLS != nil {

@@ -755,7 +755,7 @@ paths:
         less strict. The batch's `Holdfast-Touch`, `Holdfast-Client-IP`, and `Holdfast-Client-User-Agent` apply to calls that lack their own.
 
         The response waits for the slowest call, and a read that finds nothing must ask the leader. To avoid that delay, send `Holdfast-Wait: no`.
-        Items over 64 KiB may total 2 MiB in one response. Further ones get 503 `overloaded`, or 425 with that header.
+        The items over 64 KiB that a batch reads may total 2 MiB. Further ones get 503 `overloaded`, or 425 with that header.
 
         If your proxy blocks one of these calls by its path, block this route, too. `@holdfast/node` then sends single requests.
       x-codeSamples:

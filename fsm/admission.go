@@ -3,48 +3,95 @@ package fsm
 import (
 	"context"
 	"slices"
+	"sync/atomic"
+
+	"golang.org/x/sync/semaphore"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
+	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 const (
-	// A node proposes at most admittedBytes of ordinary writes at a time, and each counts as at least minWeight. More would
+	// Each queue lets a node propose at most admittedBytes at a time, and each write counts as at least minWeight. More would
 	// only lengthen the leader's queue, where they delay logouts and the other nodes' writes.
 	admittedBytes = 2 << 20
 	minWeight     = 1 << 10
-	// maxWaitingBytes limits the writes that wait for their turn.
+	// maxWaitingBytes limits the commands that wait in one queue.
 	maxWaitingBytes = 32 << 20
-	// A touch rewrites the whole item, so it's an ordinary write if the stored item exceeds smallItem. Other touches never wait,
-	// because they keep users logged in.
+	// A command that changes a part of a session, item, or value rewrites all of it. That counts if the stored record exceeds smallItem.
 	smallItem = 32 << 10
 )
 
-// admit waits until this node may propose a command. The caller releases the returned weight afterward. Only logins, changes
-// of data, and touches of large items wait here, because logouts, rotations, and upkeep must get through an overload.
-func (s *Sessions) admit(ctx context.Context, e *format.Envelope, body format.CommandBody, size int) (weight int64, err error) {
-	touched := s.touchedBytes(e.Type, body)
-	if touched == 0 && !takesTurns(e.Type, body) {
-		return 0, nil
+// The queues of a node. A write waits only for others like itself.
+const (
+	smallWrites  = iota // of up to 16 KiB, such as logins
+	smallValues         // the same from the Redis port, whose pipelines send far more of them
+	mediumWrites        // of up to 128 KiB
+	largeWrites
+	largeDeletes // of admittedBytes or more; smaller ones may be logouts, and never wait
+	writeQueues
+)
+
+// writeQueue admits writes in the order of their arrival.
+type writeQueue struct {
+	admitted *semaphore.Weighted
+	waiting  atomic.Int64 // bytes of commands
+}
+
+// turn is a write's permission to be proposed. The zero turn is that of a write that skips the queues.
+type turn struct {
+	queue  *writeQueue
+	weight int64
+}
+
+func (t turn) end() {
+	if t.queue != nil {
+		t.queue.admitted.Release(t.weight)
 	}
-	weight = int64(min(max(size+touched, minWeight), admittedBytes))
-	if s.admitted.TryAcquire(weight) {
-		return weight, nil
+}
+
+// admit waits until this node may propose a command. The caller ends the turn afterward. Only logins, changes of data, touches of
+// large items, and large deletions wait here, because logouts, rotations, and upkeep must get through an overload.
+func (s *Sessions) admit(ctx context.Context, e *format.Envelope, body format.CommandBody, size int) (turn, error) {
+	t := s.turnFor(e, body, size)
+	if t.queue == nil || t.queue.admitted.TryAcquire(t.weight) {
+		return t, nil
 	}
 	if s.isLogout(ctx, e, body) {
-		return 0, nil
+		return turn{}, nil
 	}
-	defer s.waiting.Add(-weight)
-	if s.waiting.Add(weight) > maxWaitingBytes {
-		return 0, session.ErrQueueTooLong
+	waiting := int64(max(size, minWeight))
+	defer t.queue.waiting.Add(-waiting)
+	if t.queue.waiting.Add(waiting) > maxWaitingBytes {
+		return turn{}, session.ErrQueueTooLong
 	}
-	waited, _ := session.QueueTime(ctx)
-	ctx, cancel := context.WithTimeout(ctx, session.MaxQueueTime-waited)
+	ctx, cancel := context.WithTimeout(ctx, session.MaxQueueTime-session.QueueTime(ctx))
 	defer cancel()
-	if s.admitted.Acquire(ctx, weight) != nil {
-		return 0, session.ErrQueueTooLong
+	if t.queue.admitted.Acquire(ctx, t.weight) != nil {
+		return turn{}, session.ErrQueueTooLong
 	}
-	return weight, nil
+	return t, nil
+}
+
+// turnFor returns the turn that a command of this size needs.
+func (s *Sessions) turnFor(e *format.Envelope, body format.CommandBody, size int) turn {
+	rewritten, deleted := s.storedBytes(e, body)
+	weight := int64(min(max(size+rewritten+deleted, minWeight), admittedBytes))
+	onlyRemoves := rewritten == 0 && !takesTurns(e.Type, body)
+	switch {
+	case onlyRemoves && deleted < admittedBytes:
+		return turn{}
+	case onlyRemoves:
+		return turn{&s.writes[largeDeletes], weight}
+	case weight > 128<<10:
+		return turn{&s.writes[largeWrites], weight}
+	case weight > 16<<10:
+		return turn{&s.writes[mediumWrites], weight}
+	case e.Type == format.CmdChangeValues:
+		return turn{&s.writes[smallValues], weight}
+	}
+	return turn{&s.writes[smallWrites], weight}
 }
 
 // takesTurns reports whether a command is an ordinary write.
@@ -55,27 +102,46 @@ func takesTurns(t format.CommandType, body format.CommandBody) bool {
 	return t == format.CmdCreate || t == format.CmdPatch || t == format.CmdPutItem || t == format.CmdIncrementItem
 }
 
-// touchedBytes returns the size of the large items that a command rewrites only to change their expiry.
-func (s *Sessions) touchedBytes(t format.CommandType, body format.CommandBody) (total int) {
-	add := func(key []byte) {
-		if raw, _, _, _ := s.machine.Get(key); len(raw) > smallItem {
-			total += len(raw)
-		}
-	}
+// storedBytes returns the size of the large records that a command rewrites, and of the large values that it deletes or shrinks.
+// It stops counting at admittedBytes.
+func (s *Sessions) storedBytes(e *format.Envelope, body format.CommandBody) (rewritten, deleted int) {
 	switch b := body.(type) {
+	case *format.PatchBody:
+		id := b.Target
+		if id.IsZero() && e.Actor != nil && e.Actor.Session != nil {
+			id = e.Actor.Session.ID
+		}
+		rewritten = s.sizeIfLarge(format.SessionKey(id))
 	case *format.ItemBody:
-		if t == format.CmdTouchItem {
-			add(format.ItemKey(format.ItemName(b.Namespace, b.Key)))
+		if e.Type == format.CmdTouchItem || e.Type == format.CmdLinkItem || e.Type == format.CmdTakeItem {
+			rewritten = s.sizeIfLarge(format.ItemKey(format.ItemName(b.Namespace, b.Key)))
 		}
 	case *format.ChangeValuesBody:
 		for _, op := range b.Ops {
-			deletes := session.ValueExpiryMode(op.ExpiryMode) == session.ExpiresAfter && op.Expiry == 0
-			if session.ValueOpKind(op.Kind) == session.ExpireValue && !deletes {
-				add(format.ValueKey(b.Namespace, op.Key))
+			kind := session.ValueOpKind(op.Kind)
+			endsNow := session.ValueExpiryMode(op.ExpiryMode) == session.ExpiresAfter && op.Expiry == 0
+			switch {
+			case kind == session.SetValue, rewritten+deleted >= admittedBytes:
+			case kind.Creates(), kind == session.ExpireValue && !endsNow:
+				rewritten += s.sizeIfLarge(format.ValueKey(b.Namespace, op.Key))
+			default:
+				deleted += s.sizeIfLarge(format.ValueKey(b.Namespace, op.Key))
 			}
 		}
 	}
-	return total
+	return rewritten, deleted
+}
+
+// sizeIfLarge returns the size of this node's copy of a record if it exceeds smallItem, and otherwise 0. It copies nothing.
+func (s *Sessions) sizeIfLarge(key []byte) (size int) {
+	_ = s.machine.PeekAll([][]byte{key}, func(_ int, _ *machine.Seen, raw []byte, _ bool) error {
+		size = len(raw)
+		return nil
+	})
+	if size <= smallItem {
+		return 0
+	}
+	return size
 }
 
 // grows reports whether a command can increase the amount of stored data.

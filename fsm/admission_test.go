@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -41,15 +40,96 @@ func TestAdmission_RejectsWritesThatWaitTooLongButNoLogout(t *testing.T) {
 	})
 }
 
-// congest makes each commit take three seconds, and fills the member's 2 MiB of admitted writes. The result waits for those writes.
-func congest(t *testing.T, m *Member) (wait func()) {
+// congest makes each commit take three seconds, and fills the queues for writes of the given sizes, or of all. The result waits for those writes.
+func congest(t *testing.T, m *Member, sizes ...int) (wait func()) {
+	if sizes == nil {
+		sizes = []int{1, 64 << 10, 500_000}
+	}
 	m.ReopenOn(heldLog{m, func() { time.Sleep(3 * time.Second) }})
-	var bulk sync.WaitGroup
-	bulk.Go(func() {
-		_, _ = m.PutItems(t.Context(), slices.Repeat([]session.PutItem{PutOf("bulk", strings.Repeat("x", 64<<10), time.Hour)}, 32))
-	})
+	var writes sync.WaitGroup
+	for _, size := range sizes {
+		value := strings.Repeat("x", size)
+		for range 2<<20/max(size, 1<<10) + 1 {
+			writes.Go(func() { _, _ = m.PutItem(t.Context(), PutOf("bulk", value, time.Hour)) })
+		}
+	}
 	synctest.Wait()
-	return bulk.Wait
+	return writes.Wait
+}
+
+func TestAdmission_WritesWaitOnlyForTheirLike(t *testing.T) {
+	put := func(size int) func(*testing.T, *Member) error {
+		return func(t *testing.T, m *Member) error {
+			_, err := m.PutItem(t.Context(), PutOf("k", strings.Repeat("x", size), time.Hour))
+			return err
+		}
+	}
+	change := func(kind session.ValueOpKind, keys ...string) func(*testing.T, *Member) error {
+		return func(t *testing.T, m *Member) error {
+			c := session.ChangeValues{Namespace: "app"}
+			for _, key := range keys {
+				c.Ops = append(c.Ops, session.ValueOp{Kind: kind, Key: key})
+				if kind == session.SetFields {
+					c.Ops[0].Fields = []session.ValueField{{Name: "seen"}}
+				}
+			}
+			_, err := m.ChangeValues(t.Context(), c)
+			return err
+		}
+	}
+	var large session.Token
+	patch := func(t *testing.T, m *Member) error {
+		_, err := m.Patch(t.Context(), session.Patch{Actor: BackendOf(large), Patch: []byte(`{"a":1}`)})
+		return err
+	}
+	for name, c := range map[string]struct {
+		congested []int
+		write     func(*testing.T, *Member) error
+		want      error
+	}{
+		"small put among larger ones":  {[]int{64 << 10, 500_000}, put(1000), nil},
+		"medium put among large ones":  {[]int{500_000}, put(100_000), nil},
+		"large put among large ones":   {[]int{500_000}, put(200_000), session.ErrOverloaded},
+		"SET among small puts":         {[]int{1}, change(session.SetValue, "k"), nil},
+		"a field of a large hash":      {[]int{500_000}, change(session.SetFields, "0"), session.ErrOverloaded},
+		"a field of a large session":   {[]int{20_000}, patch, session.ErrOverloaded},
+		"DEL of one large value":       {nil, change(session.DeleteValue, "0"), nil},
+		"DEL of megabytes among saves": {nil, change(session.DeleteValue, "0", "1", "2", "3", "4"), nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			InBubble(t, 1, func(t *testing.T, l *Log) {
+				m := l.Members[0]
+				large = m.Login("ada", `{"cart":"`+strings.Repeat("x", 60_000)+`"}`).Token
+				for i := range 5 {
+					m.Change(session.ValueOp{Kind: session.SetFields, Key: fmt.Sprint(i), Fields: []session.ValueField{{Name: "cart", Data: make([]byte, 500_000)}}})
+				}
+				defer congest(t, m, c.congested...)()
+				if err := c.write(t, m); !errors.Is(err, c.want) {
+					t.Errorf("got %v, want %v", err, c.want)
+				}
+			})
+		})
+	}
+}
+
+func TestAdmission_LargeDeletesTakeTurns(t *testing.T) {
+	InBubble(t, 1, func(t *testing.T, l *Log) {
+		m, all := l.Members[0], session.ChangeValues{Namespace: "app"}
+		for i := range 5 {
+			m.Change(SetOp(fmt.Sprint(i), strings.Repeat("x", 500_000), time.Hour))
+			all.Ops = append(all.Ops, session.ValueOp{Kind: session.DeleteValue, Key: fmt.Sprint(i)})
+		}
+		var running atomic.Int64
+		m.ReopenOn(heldLog{m, func() { running.Add(1); time.Sleep(time.Second) }})
+		var deletes sync.WaitGroup
+		defer deletes.Wait()
+		for range 5 {
+			deletes.Go(func() { _, _ = m.ChangeValues(t.Context(), all) })
+		}
+		if synctest.Wait(); running.Load() != 1 {
+			t.Errorf("%d deletes run at once", running.Load())
+		}
+	})
 }
 
 func TestAdmission_LimitsWaitingBytes(t *testing.T) {
@@ -85,7 +165,10 @@ func TestAdmission_TimesOutAllButDeletes(t *testing.T) {
 		took  time.Duration
 		want  error
 	}{
-		"SET": {change(session.SetValue), 2 * time.Second, session.ErrOverloaded},
+		"SET": {func(ctx context.Context, m *Member) error {
+			_, err := m.ChangeValues(ctx, session.ChangeValues{Namespace: "ns", Ops: []session.ValueOp{SetOp("k", strings.Repeat("x", 64<<10), time.Hour)}})
+			return err
+		}, 2 * time.Second, session.ErrOverloaded},
 		"DEL": {change(session.DeleteValue), 3 * time.Second, nil},
 		"several items": {func(ctx context.Context, m *Member) error {
 			_, err := m.PutItems(ctx, []session.PutItem{PutOf("k", "v", time.Hour)})

@@ -66,7 +66,7 @@ func (s *Sessions) patchEach(ctx context.Context, a *session.Actor, access sessi
 		return s.propose(ctx, format.Envelope{Type: format.CmdPatch, Actor: a}, &format.PatchBody{Target: id, Patch: patch})
 	})
 	if err == nil {
-		s.noteOverwrite(a, access.Own, patch)
+		s.findOverwrite(a, access.Own, patch)()
 	}
 	return all, err
 }
@@ -159,21 +159,24 @@ func (s *Sessions) Patch(ctx context.Context, c session.Patch) (session.View, er
 		return session.View{}, err
 	}
 	body := format.PatchBody{Target: c.Target, Patch: c.Patch, IfVersion: c.IfVersion, Label: c.Label}
+	report := s.findOverwrite(&c.Actor, access.Own, c.Patch)
 	p, err := s.propose(ctx, format.Envelope{Type: format.CmdPatch, Actor: &c.Actor, Idem: c.Idempotency}, &body)
 	if err != nil {
 		return session.View{}, err
 	}
-	s.noteOverwrite(&c.Actor, access.Own, c.Patch)
+	report()
 	return s.replyView(ctx, &p, c.Actor.Session)
 }
 
-// noteOverwrite is called after a patch, with the actor's session from before. It reports if the user has
-// changed an existing field that no list covers, because a backend may have set it and may trust it.
-func (s *Sessions) noteOverwrite(a *session.Actor, before *session.Session, patch []byte) {
+// findOverwrite checks whether the user changes an existing field that no list covers, because a backend may have set it and may
+// trust it. Call the result once the patch has succeeded. It doesn't refer to the session, so a patch that waits keeps no copy.
+func (s *Sessions) findOverwrite(a *session.Actor, before *session.Session, patch []byte) (report func()) {
 	if s.cfg.OnOverwrite == nil || a.Service && !a.ForUser || before == nil || len(patch) == 0 || s.cfg.Policy.LimitsOf(before).Writable != nil {
-		return
+		return func() {}
 	}
-	if key, ok := session.Overwritten(before.Data, patch); ok {
-		s.cfg.OnOverwrite(key)
+	key, ok := session.Overwritten(before.Data, patch)
+	if !ok {
+		return func() {}
 	}
+	return func() { s.cfg.OnOverwrite(key) }
 }

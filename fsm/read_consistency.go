@@ -45,6 +45,11 @@ type lookupResult struct {
 	client  session.Client    // the client that has presented the secret
 }
 
+// lookupMetered is lookupConfirmed for a function "look" that calls session.Hold.
+func (s *Sessions) lookupMetered(ctx context.Context, at session.Consistency, look func(now session.Time) (lookupResult, error)) (bool, error) {
+	return Metered(ctx, func() (bool, error) { return s.lookupConfirmed(ctx, at, look) })
+}
+
 // lookupConfirmed reports whether a live session or item exists. The function "look"
 // searches the table of this node. If it finds a live session or item, the response is
 // true. If not, this node may lag behind, so lookupConfirmed waits until the node is up

@@ -72,9 +72,15 @@ func (s *Sessions) find(ctx context.Context, id session.ID, hash *session.Secret
 	if hash != nil && s.LoggedOut(id, *hash) {
 		return session.View{Index: s.machine.Index()}, false, nil
 	}
-	ok, err := s.lookupConfirmed(ctx, at, func(now session.Time) (seen lookupResult, err error) {
+	ok, err := s.lookupMetered(ctx, at, func(now session.Time) (seen lookupResult, err error) {
 		seen, err = s.lookup(&v, id, hash, now)
 		seen.client = client
+		if err == nil {
+			err = session.Hold(ctx, len(v.Session.Data)) // one session always fits, but a batch of them may not
+		}
+		if err != nil {
+			v.Session = session.Session{}
+		}
 		return seen, err
 	})
 	return v, ok, err
@@ -158,6 +164,10 @@ func (s *Sessions) checkLogin(l *session.Login, now session.Time) error {
 // session of a token, the session may be new. So the node waits until it is up to date,
 // at most once for all tokens, and looks again.
 func (s *Sessions) Introspect(ctx context.Context, q session.Introspect) (session.Introspected, error) {
+	return Metered(ctx, func() (session.Introspected, error) { return s.introspect(ctx, q) })
+}
+
+func (s *Sessions) introspect(ctx context.Context, q session.Introspect) (session.Introspected, error) {
 	if len(q.Tokens) > session.MaxIntrospect {
 		return session.Introspected{}, session.ErrInvalidRequest.With("%d tokens are too many for one call: the limit is %d", len(q.Tokens), session.MaxIntrospect)
 	}
@@ -167,7 +177,8 @@ func (s *Sessions) Introspect(ctx context.Context, q session.Introspect) (sessio
 	}
 	all := session.Introspected{Results: make([]session.Introspection, len(q.Tokens)), Now: now, Index: s.machine.Index()}
 	confirmed := q.Consistency.Strong
-	var awaited []format.Touch
+	var live []session.View
+	var size int
 	for i, token := range q.Tokens {
 		if token == nil {
 			continue
@@ -200,10 +211,20 @@ func (s *Sessions) Introspect(ctx context.Context, q session.Introspect) (sessio
 		if !seen.live || !session.KeyAccess(q.TenantID).Reaches(&v.Session) {
 			continue
 		}
-		if q.Touch && !s.queueTouch(&v, session.Client{}, true, false) {
-			awaited = append(awaited, touchOf(&v, session.Client{}))
+		size += v.Session.ReadSize()
+		if err := session.Hold(ctx, size); err != nil {
+			return session.Introspected{}, err
+		}
+		if q.Touch {
+			live = append(live, v)
 		}
 		all.Results[i] = session.Introspection{Active: true, Session: v.Session}
+	}
+	var awaited []format.Touch
+	for i := range live {
+		if !s.queueTouch(&live[i], session.Client{}, true, false) {
+			awaited = append(awaited, touchOf(&live[i], session.Client{}))
+		}
 	}
 	if len(awaited) == 0 {
 		return all, nil

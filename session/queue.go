@@ -19,8 +19,38 @@ func WithQueueTime(ctx context.Context, waited time.Duration) context.Context {
 	return context.WithValue(ctx, queueTimeKey{}, waited)
 }
 
-// QueueTime returns how long the context's request has waited for its turn, and whether it has passed a queue.
-func QueueTime(ctx context.Context) (waited time.Duration, queued bool) {
-	waited, queued = ctx.Value(queueTimeKey{}).(time.Duration)
-	return waited, queued
+// QueueTime returns how long the context's request has waited for its turn.
+func QueueTime(ctx context.Context) time.Duration {
+	waited, _ := ctx.Value(queueTimeKey{}).(time.Duration)
+	return waited
 }
+
+// Errors about the memory of requests. Compare them with ==, because errors.Is compares only codes.
+var (
+	// ErrNoMemory rejects a large request that hasn't got its turn.
+	ErrNoMemory = ErrOverloaded.With("more large requests are waiting than fit into this node's memory: try again later")
+	// ErrMustWait tells a read to drop its results, call AwaitMemory, and begin again.
+	ErrMustWait = ErrOverloaded.With("this read needs more memory than is free: try again later")
+)
+
+// A Meter limits the memory for the results of one request. A context has it under MeterKey.
+type Meter interface {
+	// Hold returns an error unless the request may hold this many bytes in total. It never waits, so the table may be locked.
+	Hold(bytes int) error
+	// Await waits until the Hold that has returned ErrMustWait would succeed.
+	Await(context.Context) error
+}
+
+// MeterKey is the key of a context's Meter.
+type MeterKey struct{}
+
+// Hold calls the context's Meter, if it has one. A read calls it before it copies more out of the table.
+func Hold(ctx context.Context, bytes int) error {
+	if meter, ok := ctx.Value(MeterKey{}).(Meter); ok {
+		return meter.Hold(bytes)
+	}
+	return nil
+}
+
+// AwaitMemory calls the Meter of a context for which Hold has returned ErrMustWait.
+func AwaitMemory(ctx context.Context) error { return ctx.Value(MeterKey{}).(Meter).Await(ctx) }

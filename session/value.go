@@ -94,8 +94,6 @@ type ReadValues struct {
 	Parts     []ValuePart // one for each key; nil reads whole values
 	// Limit, unless it's 0, makes the read fail with ErrReadTooLarge if the values' ReadSize is larger.
 	Limit int
-	// Measure makes such a read report the size anyway, until it exceeds MaxValueReadBytes.
-	Measure bool
 	// Strong requires that the response includes every write that was acknowledged before.
 	// Without it, only those that this node has acknowledged are certain to be included.
 	Strong bool
@@ -109,7 +107,6 @@ type ReadValues struct {
 type ValuesRead struct {
 	Values []Value
 	Now    Time
-	Size   int // the ReadSize of all values
 }
 
 // ValueOpKind says what a ValueOp does. Kinds are stored in the log and append-only.

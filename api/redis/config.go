@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/holdfastdb/holdfast/api/budget"
 	"github.com/holdfastdb/holdfast/session/duration"
 )
 
@@ -22,6 +23,8 @@ const (
 type Config struct {
 	Store       Store
 	Credentials Credentials
+	// Budget bounds the memory of commands. The node's other ports share it; nil gives this one its own.
+	Budget *budget.Budget
 	// TLS requires every connection to use TLS; nil serves plain TCP.
 	TLS *tls.Config
 	// TLSOptional also accepts connections without TLS.
@@ -82,6 +85,9 @@ func (c Config) Validate() error {
 }
 
 func (c *Config) setDefaults() {
+	if c.Budget == nil {
+		c.Budget = budget.New()
+	}
 	if c.Ready == nil {
 		c.Ready = func() bool { return true }
 	}

@@ -39,6 +39,12 @@ func (s *Server) find(name []byte) *command {
 	return s.commands[string(lower[:len(name)])]
 }
 
+// worksInParts reports whether the command with this name handles its keys in parts, as MGET and DEL do. Only those may be very large.
+func (s *Server) worksInParts(name []byte) bool {
+	cmd := s.find(name)
+	return cmd != nil && cmd.flags&inParts != 0
+}
+
 // execute executes a command, or adds it to the pipeline or to the transaction.
 func (c *conn) execute(args [][]byte) {
 	cmd := c.srv.find(args[0])
@@ -60,6 +66,8 @@ func (c *conn) execute(args [][]byte) {
 		c.reject("ERR Can't execute '" + cmd.name + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context")
 	case c.queue != nil && cmd.flags&noMulti != 0:
 		c.reject("ERR Command not allowed inside a transaction")
+	case !c.awaitInput(len(args) * argumentBytes):
+		c.rejectForMemory()
 	case c.queue != nil && cmd.flags&immediate == 0:
 		c.enqueue(cmd, args)
 	case cmd.run != nil:
@@ -67,7 +75,7 @@ func (c *conn) execute(args [][]byte) {
 		failed := c.out.Errors
 		cmd.run(c, args)
 		c.busy.Store(0)
-		c.release()
+		c.releaseResults()
 		cmd.counts.add(c.out.Errors != failed)
 	case cmd.flags&inParts != 0 && (isLong(args) || cmd.change != nil && len(args[1:]) > session.MaxValueOps):
 		c.flush()
@@ -99,10 +107,18 @@ func (c *conn) sendAway() {
 // reject responds to a command with an error without executing it. In a transaction, EXEC fails then.
 func (c *conn) reject(text string) { c.rejectAs(c.srv.unknown, text) }
 
+// rejectForMemory rejects a command that has got no share of the budget. EXEC then gets the same reply, after which clients may retry.
+func (c *conn) rejectForMemory() {
+	if c.queue != nil && c.queue.fault == "" {
+		c.queue.fault = errLoading
+	}
+	c.add(&step{srv: c.srv, cmd: c.srv.unknown, fault: errLoading})
+}
+
 // rejectAs is reject with the command that the metrics count.
 func (c *conn) rejectAs(counted *command, text string) {
 	if c.queue != nil {
-		c.queue.broken = true
+		c.queue.fault = errAborted
 	}
 	c.add(&step{srv: c.srv, cmd: counted, fault: text})
 }

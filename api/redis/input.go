@@ -13,6 +13,7 @@ type input struct {
 	buffer   []byte
 	from, to int  // the position of the bytes in the buffer
 	ahead    bool // readAhead has received bytes since the last fill
+	expected int  // how many bytes are known to come for the incomplete command, with those in the buffer
 
 	// socket is set if conn is a plain TCP connection. Then no buffer is needed to wait for the first bytes: readSocket
 	// takes one when they have arrived.
@@ -68,7 +69,7 @@ func (in *input) fill() error {
 		in.from = 0
 	}
 	if in.to == len(in.buffer) {
-		larger := make([]byte, 2*len(in.buffer)) // limited by the size of a command
+		larger := make([]byte, max(2*len(in.buffer), in.expected+firstBytes)) // limited by the size of a command
 		copy(larger, in.buffer)
 		returnBuffer(in.buffer)
 		in.buffer = larger
@@ -112,10 +113,12 @@ func (in *input) readSocket(fd uintptr) (ready bool) {
 	return ready
 }
 
-// shrink moves the bytes to a buffer that is just large enough. They must not be in use.
+// shrink moves the bytes, which must fit and not be in use, to a buffer of the usual size.
 func (in *input) shrink() {
-	smaller := make([]byte, max(len(in.bytes()), bufferBytes))
-	in.buffer, in.from, in.to = smaller, 0, copy(smaller, in.bytes())
+	if in.expected = 0; len(in.buffer) > bufferBytes {
+		smaller := takeBuffer()
+		in.buffer, in.from, in.to = smaller, 0, copy(smaller, in.bytes())
+	}
 }
 
 func (in *input) release() {

@@ -2,21 +2,27 @@ package redis_test
 
 import (
 	"context"
-	"io"
 	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/holdfastdb/holdfast/api/redis"
 	"github.com/holdfastdb/holdfast/api/resp"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/session"
 )
+
+// heap returns the bytes that are in use.
+func heap() int64 {
+	var stats runtime.MemStats
+	runtime.GC()
+	runtime.GC() // empties the pools
+	runtime.ReadMemStats(&stats)
+	return int64(stats.HeapAlloc)
+}
 
 // countingStore counts the values that are read from it, and their bytes.
 type countingStore struct {
@@ -30,7 +36,9 @@ func (s *countingStore) ReadValues(ctx context.Context, r session.ReadValues) (s
 	found, err := s.Store.ReadValues(ctx, r)
 	if err == nil {
 		s.requests.Add(1)
-		s.bytes.Add(int64(found.Size))
+		for i := range found.Values {
+			s.bytes.Add(int64(found.Values[i].ReadSize()))
+		}
 	}
 	return found, err
 }
@@ -206,12 +214,6 @@ func TestParts_HandleManyKeys(t *testing.T) {
 
 func TestParts_DeletePreparesOnePartAtATime(t *testing.T) {
 	inFakeTime(t, nil, func(t *testing.T, s *served, p *pipes) {
-		heap := func() int64 {
-			var stats runtime.MemStats
-			runtime.GC()
-			runtime.ReadMemStats(&stats)
-			return int64(stats.HeapAlloc)
-		}
 		c, command := p.dial(t), with("DEL", slices.Repeat([]string{"k"}, 60_000))
 		before, during := heap(), int64(0)
 		s.store.Fail = func(string) error {
@@ -222,101 +224,6 @@ func TestParts_DeletePreparesOnePartAtATime(t *testing.T) {
 		}
 		if c.want("(integer) 0", command...); during-before > 5<<20 {
 			t.Errorf("the delete holds %d bytes", during-before)
-		}
-	})
-}
-
-func TestBudget_LargeDeletesTakeTurns(t *testing.T) {
-	inFakeTime(t, func(cfg *redis.Config) { cfg.Store = fewChanges{cfg.Store} }, func(t *testing.T, s *served, p *pipes) {
-		keys, resume := s.fill(t, 1000, 1), make(chan struct{})
-		var running atomic.Int64
-		s.store.Fail = func(method string) error {
-			if method == "ChangeValues" {
-				running.Add(1)
-				<-resume
-			}
-			return nil
-		}
-		for some := range slices.Chunk(keys, 200) {
-			c := p.dial(t)
-			c.Send(with("DEL", some)...)
-			must.Do(t, c.Flush())
-			defer func() {
-				if got := c.next(); got != "(integer) 200" {
-					t.Errorf("got %s", got)
-				}
-			}()
-		}
-		if synctest.Wait(); running.Load() != 2 {
-			t.Errorf("%d deletes run at once", running.Load())
-		}
-		close(resume)
-	})
-}
-
-func TestBudget_SlowClientsLoseItOnlyToOthers(t *testing.T) {
-	for name, stall := range map[string]func(c *connection, keys []string){
-		"doesn't read": func(c *connection, keys []string) { c.Send(with("MGET", keys)...); _ = c.Flush() },
-		"doesn't send": func(c *connection, _ []string) {
-			_, _ = c.Write([]byte("*2\r\n$3\r\nDEL\r\n$4000000\r\n" + strings.Repeat("k", 3<<20)))
-		},
-		"doesn't send its many keys": func(c *connection, _ []string) { _, _ = c.Write([]byte("*70000\r\n$3\r\nDEL\r\n")) },
-	} {
-		t.Run(name, func(t *testing.T) {
-			inFakeTime(t, nil, func(t *testing.T, s *served, p *pipes) {
-				c, keys := p.dial(t), s.fill(t, 120, session.MaxValueBytes)
-				stall(p.dial(t), keys)
-				stall(p.dial(t), keys)
-				synctest.Wait()
-				began := time.Now()
-				c.wantPipeline("GET "+strings.Join(keys[:3], ", GET ")+", SET k v", `", ", ", OK`)
-				for _, command := range [][]string{
-					{"SET", "k", strings.Repeat("x", 5<<20)},
-					with("MSET", slices.Repeat([]string{"k", strings.Repeat("x", 100_000)}, 50)),
-				} {
-					if got := c.do(command...); !strings.Contains(got, "a value can have 512 KiB") {
-						t.Errorf("an oversized %s got %.100s", command[0], got)
-					}
-				}
-				c.want(`"v"`, "GET", "k")
-				if waited := time.Since(began); waited > 0 {
-					t.Errorf("small commands and rejections waited for %v", waited)
-				}
-				c.Send(with("MGET", keys[:10])...)
-				must.Do(t, c.Flush())
-				first := make([]byte, 1)
-				if must.Get(c.Read(first))(t); time.Since(began) != 10*time.Second {
-					t.Errorf("a large command waited for %v", time.Since(began))
-				}
-				time.Sleep(20 * time.Second) // nobody waits for this client
-				must.Get(io.CopyN(io.Discard, c, 10*session.MaxValueBytes))(t)
-			})
-		})
-	}
-}
-
-func TestBudget_PipelinedCommandsTakeTurns(t *testing.T) {
-	inFakeTime(t, nil, func(t *testing.T, s *served, p *pipes) {
-		const head, key = "*70000\r\n$6\r\nEXISTS\r\n", "$1\r\nk\r\n"
-		keys, first, second, third := s.fill(t, 10, session.MaxValueBytes), p.dial(t), p.dial(t), p.dial(t)
-		for _, c := range []*connection{first, second} {
-			must.Get(c.Write([]byte(head + strings.Repeat(key, 69_998))))(t)
-		}
-		synctest.Wait()
-		third.Send(with("MGET", keys)...)
-		must.Do(t, third.Flush())
-		synctest.Wait()
-		began := time.Now()
-		must.Get(first.Write([]byte(key + head)))(t)
-		if got := first.next(); got != "(integer) 0" {
-			t.Errorf("got %s", got)
-		}
-		if must.Get(third.Receive())(t); time.Since(began) > 0 {
-			t.Errorf("a large read waited %v for a command that arrived after it", time.Since(began))
-		}
-		must.Get(first.Write([]byte(strings.Repeat(key, 69_999))))(t)
-		if got := first.next(); got != "(integer) 0" {
-			t.Errorf("the second command got %s", got)
 		}
 	})
 }

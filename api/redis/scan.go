@@ -40,6 +40,9 @@ func scanCommands() []*command {
 // scanPage returns the matching keys of one page, and the next cursor.
 func (c *conn) scanPage(scan scanOptions) (keys []string, next uint64, fault string) {
 	request := session.ScanValues{Namespace: c.client.namespace, Cursor: scan.cursor, Limit: int(min(scan.limit, 1<<20)), Strong: !c.srv.cfg.Local}
+	if !c.reserve(&c.results, min(request.Limit, keysPage)*scannedKeyBytes) {
+		return nil, 0, errLoading
+	}
 	page, err := await(c, func(ctx context.Context) (session.ValuesScanned, error) {
 		return c.srv.cfg.Store.ScanValues(ctx, request)
 	})
@@ -58,7 +61,11 @@ func (c *conn) scanPage(scan scanOptions) (keys []string, next uint64, fault str
 	return keys, page.Next, ""
 }
 
-const defaultScanCount = 10
+const (
+	defaultScanCount = 10
+	keysPage         = 1000 // the most that the store scans at once
+	scannedKeyBytes  = 256  // about how much memory the store needs for each of them
+)
 
 // scanOptions are the arguments of SCAN and SSCAN.
 type scanOptions struct {
@@ -127,8 +134,8 @@ func writeEach(w *resp.Writer, texts ...string) {
 func (c *conn) runKeys(args [][]byte) {
 	pattern, size := string(args[1]), 0
 	var keys []string
-	for cursor, first := uint64(0), true; first || cursor != 0; first = false {
-		page, next, fault := c.scanPage(scanOptions{cursor: cursor, pattern: pattern, limit: 1000})
+	for cursor := uint64(0); ; {
+		page, next, fault := c.scanPage(scanOptions{cursor: cursor, pattern: pattern, limit: keysPage})
 		if fault != "" {
 			c.out.Error(fault)
 			return
@@ -140,13 +147,18 @@ func (c *conn) runKeys(args [][]byte) {
 			c.out.Error("ERR too many keys: list them with SCAN")
 			return
 		}
-		if size > smallReadBytes && !c.reserve(session.MaxValueReadBytes) {
-			c.out.Error(errLoading)
+		keys, cursor = append(keys, page...), next
+		if need := size + len(keys)*argumentBytes; !c.results.Fits(need) {
+			keys, cursor, size = nil, 0, 0 // begins again, so that smaller reads get its place during the wait
+			if c.results.Release(); !c.reserve(&c.results, need) {
+				c.out.Error(errLoading)
+				return
+			}
+		} else if next == 0 {
+			writeStrings(&c.out, keys)
 			return
 		}
-		keys, cursor = append(keys, page...), next
 	}
-	writeStrings(&c.out, keys)
 }
 
 // flushNamespaces serves FLUSHDB and FLUSHALL.

@@ -9,8 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/prometheus/client_golang/prometheus"
 )
 
@@ -26,8 +24,7 @@ type Server struct {
 	started  time.Time
 	nodes    atomic.Pointer[nodes]
 	names    masterNames
-	turns    turns
-	budget   budget
+	growing  atomic.Int64 // bytes of the changes in progress that can grow values
 
 	ctx      context.Context // ends when the connections must be closed at once
 	cancel   context.CancelFunc
@@ -50,8 +47,7 @@ func New(cfg Config) (*Server, error) {
 	s := &Server{
 		cfg: cfg, finalKey: FinalKeys(cfg.FinalDelete),
 		commands: commandTable(), unknown: &command{name: "unknown"}, probe: &command{name: "probe"}, scripts: newScripts(),
-		started: time.Now(), conns: make(map[*conn]time.Time), turns: turns{taken: semaphore.NewWeighted(turnBytes)},
-		budget: budget{taken: semaphore.NewWeighted(budgetBytes)},
+		started: time.Now(), conns: make(map[*conn]time.Time),
 	}
 	s.nodes.Store(new(nodes))
 	s.ctx, s.cancel = context.WithCancel(context.Background())

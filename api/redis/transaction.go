@@ -11,7 +11,7 @@ import (
 type queue struct {
 	commands []queued
 	bytes    int
-	broken   bool // a command was rejected, so EXEC must fail
+	fault    string // the reply to EXEC, if a command was rejected
 }
 
 type queued struct {
@@ -74,13 +74,19 @@ func (c *conn) enqueue(cmd *command, args [][]byte) {
 		c.reject("ERR the transaction is too large: at most 1024 commands with 1 MiB are allowed")
 		return
 	}
+	if q.fault == "" && !c.awaitInput(q.bytes+len(q.commands)*stepBytes) {
+		c.rejectForMemory()
+		return
+	}
 	// The arguments are in a buffer that is used again.
 	kept, copied := make([]byte, 0, size), make([][]byte, len(args))
 	for i, arg := range args {
 		kept = append(kept, arg...)
 		copied[i] = kept[len(kept)-len(arg) : len(kept) : len(kept)]
 	}
-	q.commands = append(q.commands, queued{cmd, copied})
+	if q.fault == "" {
+		q.commands = append(q.commands, queued{cmd, copied})
+	}
 	c.flush() // the replies to rejected commands come first
 	c.out.Simple("QUEUED")
 }
@@ -92,6 +98,7 @@ func (c *conn) runWatch(args [][]byte) {
 		return
 	}
 	var keys []string
+	var size int
 	for _, arg := range args[1:] {
 		key := string(arg)
 		_, known := c.watched[watchedKey{c.client.namespace, key}]
@@ -100,12 +107,16 @@ func (c *conn) runWatch(args [][]byte) {
 			return
 		}
 		if !known && !slices.Contains(keys, key) {
-			keys = append(keys, key)
+			keys, size = append(keys, key), size+len(key)
 		}
 		if len(c.watched)+len(keys) > maxWatched {
 			c.out.Error("ERR too many keys are watched: at most 1024 are allowed")
 			return
 		}
+	}
+	if !c.awaitInput(c.keptBytes() + size) {
+		c.out.Error(errLoading)
+		return
 	}
 	if len(keys) > 0 {
 		found, err := c.read(session.ReadValues{Keys: keys, Parts: make([]session.ValuePart, len(keys)), Strong: true})
@@ -130,8 +141,8 @@ func (c *conn) runExec([][]byte) {
 		return
 	}
 	c.queue, c.watched = nil, nil
-	if q.broken {
-		c.out.Error(errAborted)
+	if q.fault != "" {
+		c.out.Error(q.fault)
 		return
 	}
 	for name := range watched {

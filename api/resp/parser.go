@@ -43,12 +43,12 @@ func (e ProtocolError) Error() string { return "Protocol error: " + string(e) }
 type Parser struct {
 	Limits Limits
 
-	left     int   // arguments of the command that are not complete yet; 0 between two commands
-	pos      int   // the position in the command up to which it has been parsed
-	open     int   // bytes of the argument that begins at pos, or -1 before its length is known
-	size     int   // bytes of all arguments
-	tooLarge bool  // skip the rest of the command
-	bounds   []int // the beginning and the end of each complete argument
+	left   int   // arguments of the command that are not complete yet; 0 between two commands
+	pos    int   // the position in the command up to which it has been parsed
+	open   int   // bytes of the argument that begins at pos, or -1 before its length is known
+	size   int   // bytes of all arguments
+	skip   error // why the rest of the command is skipped; usually nil
+	bounds []int // the beginning and the end of each complete argument
 }
 
 // Next parses the command at the beginning of b and appends its arguments to args. They are slices of b. It returns how
@@ -75,7 +75,9 @@ func (p *Parser) Next(b []byte, args [][]byte) (_ [][]byte, used int, err error)
 			return args, next, nil
 		}
 		p.left, p.pos, p.open, p.size, p.bounds = count, next, -1, 0, p.bounds[:0]
-		p.tooLarge = count > p.Limits.Args
+		if p.skip = nil; count > p.Limits.Args {
+			p.skip = ErrTooLarge
+		}
 	}
 	for p.left > 0 {
 		if p.open < 0 {
@@ -88,8 +90,8 @@ func (p *Parser) Next(b []byte, args [][]byte) (_ [][]byte, used int, err error)
 		}
 	}
 	used, p.pos = p.pos, 0
-	if p.tooLarge {
-		return args, used, ErrTooLarge
+	if p.skip != nil {
+		return args, used, p.skip
 	}
 	for i := 0; i < len(p.bounds); i += 2 {
 		from, to := p.bounds[i], p.bounds[i+1]
@@ -101,17 +103,23 @@ func (p *Parser) Next(b []byte, args [][]byte) (_ [][]byte, used int, err error)
 	return args, used, nil
 }
 
-// Incomplete returns the first argument of the incomplete command in b, and how many arguments it will have. Both are zero
-// until the first argument has arrived, and while the command is skipped.
-func (p *Parser) Incomplete(b []byte) (name []byte, args int) {
-	if p.left == 0 || p.tooLarge || len(p.bounds) == 0 {
-		return nil, 0
+// Incomplete describes the incomplete command in b: its name, how many arguments it will have, and their bytes as far as their lengths
+// have arrived. The first two are zero until the name has arrived. All are zero while the command is skipped.
+func (p *Parser) Incomplete(b []byte) (name []byte, args, bytes int) {
+	switch {
+	case p.left == 0 || p.skip != nil:
+		return nil, 0, 0
+	case len(p.bounds) == 0:
+		return nil, 0, p.size
 	}
-	return b[p.bounds[0]:p.bounds[1]], len(p.bounds)/2 + p.left
+	return b[p.bounds[0]:p.bounds[1]], len(p.bounds)/2 + p.left, p.size
 }
 
-// Skip discards the rest of the command that is still arriving. Next returns ErrTooLarge once that command has ended.
-func (p *Parser) Skip() { p.tooLarge = true }
+// Expected returns the length of the incomplete command up to the end of the argument that is arriving.
+func (p *Parser) Expected() int { return p.pos + p.open + len(lineEnd) }
+
+// Skip discards the rest of the command that is still arriving. Next returns the given error once that command has ended.
+func (p *Parser) Skip(why error) { p.skip, p.bounds = why, nil }
 
 // beginArgument parses the length of the next argument.
 func (p *Parser) beginArgument(b []byte) error {
@@ -132,7 +140,7 @@ func (p *Parser) beginArgument(b []byte) error {
 		if p.Limits.Strict {
 			return ProtocolError("unauthenticated bulk length")
 		}
-		p.tooLarge = true
+		p.skip = ErrTooLarge
 	}
 	p.open, p.pos = length, next
 	return nil
@@ -142,13 +150,13 @@ func (p *Parser) beginArgument(b []byte) error {
 func (p *Parser) endArgument(b []byte) bool {
 	end := p.pos + p.open
 	if len(b) < end+2 {
-		if p.tooLarge {
+		if p.skip != nil {
 			some := min(len(b)-p.pos, p.open)
 			p.pos, p.open = p.pos+some, p.open-some
 		}
 		return false
 	}
-	if !p.tooLarge {
+	if p.skip == nil {
 		p.bounds = append(p.bounds, p.pos, end)
 	}
 	p.pos, p.open = end+2, -1 // like Redis, it does not check the two bytes after an argument
@@ -158,7 +166,7 @@ func (p *Parser) endArgument(b []byte) bool {
 
 // skipped returns how many bytes can be removed although the command is incomplete.
 func (p *Parser) skipped() int {
-	if !p.tooLarge {
+	if p.skip == nil {
 		return 0
 	}
 	used := p.pos

@@ -20,6 +20,8 @@ const (
 	// feedBatch limits how many events are queued for the subscribers at once. The
 	// subscribers can empty their queues between two batches.
 	feedBatch = 128
+	// replayBatch limits how many stored events a stream that resumes holds at a time. Thousands can resume at once, and read slowly.
+	replayBatch = 16
 	// maxStreamsOfOne limits how many event streams one session or one user has on this
 	// node.
 	maxStreamsOfOne = 64
@@ -38,6 +40,8 @@ const (
 type feed struct {
 	most  int           // limit of subscribers
 	begun chan struct{} // receives a value when there is a subscriber after there was none
+	// replaying holds a value for each stream that reads stored events. If thousands ran at once, Raft would wait behind them for the CPU.
+	replaying chan struct{}
 
 	failedChecks int // in a row; only for checkFeed
 
@@ -55,6 +59,7 @@ func newFeed(most int) *feed {
 	return &feed{
 		most: most, begun: make(chan struct{}, 1), subscribers: make(map[*subscriber]struct{}), ofSession: make(map[session.ID]map[*subscriber]struct{}),
 		ofUser: make(map[string]map[*subscriber]struct{}), ofAll: make(map[*subscriber]struct{}),
+		replaying: make(chan struct{}, runtime.GOMAXPROCS(0)),
 	}
 }
 
@@ -73,7 +78,7 @@ func (s *Events) Follow(ctx context.Context, want session.Follow) (session.Strea
 	}
 	f := &subscriber{
 		s: s, want: want, wake: make(chan struct{}, 1),
-		filter: session.ListEvents{After: want.After, UserID: want.UserID, TenantID: want.TenantID, Session: want.Session, Type: want.Type, Key: want.Key, Limit: session.MaxEventLimit},
+		filter: session.ListEvents{After: want.After, UserID: want.UserID, TenantID: want.TenantID, Session: want.Session, Type: want.Type, Key: want.Key, Limit: replayBatch},
 	}
 	f.resume = f.filter
 	f.until, err = s.feed.add(f, table)
@@ -272,11 +277,10 @@ func (d *feed) deliverPage(table fsm.Reader) (more bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	for i := range page.Events {
-		e := &page.Events[i]
-		d.enqueue(d.ofAll, e)
-		d.enqueue(d.ofSession[e.SessionID], e)
-		d.enqueue(d.ofUser[e.UserID], e)
+	for _, e := range page.Events { // the queues share one copy of each event, which doesn't keep the whole page
+		d.enqueue(d.ofAll, &e)
+		d.enqueue(d.ofSession[e.SessionID], &e)
+		d.enqueue(d.ofUser[e.UserID], &e)
 	}
 	if page.Next.Compare(d.delivered) > 0 {
 		d.delivered = page.Next
@@ -293,7 +297,7 @@ func (d *feed) enqueue(to map[*subscriber]struct{}, e *session.Event) {
 			d.slow++
 			d.drop(f, session.ErrOverloaded.With("the reader of this event stream is too slow: resume it"))
 		default:
-			f.queue = append(f.queue, *e)
+			f.queue = append(f.queue, e)
 			notify(f.wake)
 		}
 	}

@@ -19,10 +19,16 @@ const (
 	// not match the query. At the limit, the page is returned even if it is not full. It
 	// says where to continue.
 	maxEventsRead = 200_000
+	// eventBytes is about how much memory an event takes on a page. A page of the default length counts as small.
+	eventBytes = 640
 )
 
 // ListEvents returns the stored events that match q, the oldest first.
 func (s *Events) ListEvents(ctx context.Context, q session.ListEvents) (session.EventPage, error) {
+	return fsm.Metered(ctx, func() (session.EventPage, error) { return s.listEvents(ctx, q) })
+}
+
+func (s *Events) listEvents(ctx context.Context, q session.ListEvents) (session.EventPage, error) {
 	switch {
 	case q.Limit < 0:
 		return session.EventPage{}, session.ErrInvalidRequest.With("the limit must not be negative, and it is %d", q.Limit)
@@ -51,7 +57,7 @@ func (s *Events) Event(id session.EventID) (*session.Event, error) {
 func readEvents(ctx context.Context, table fsm.Reader, q *session.ListEvents) (session.EventPage, error) {
 	page := session.EventPage{Next: q.After, More: true}
 	for read := 0; page.More && len(page.Events) < q.Limit && read < maxEventsRead; read += eventBatch {
-		err := table.View(func(v *machine.View) error { return readEventBatch(v, q, &page) })
+		err := table.View(func(v *machine.View) error { return readEventBatch(ctx, v, q, &page) })
 		if err != nil {
 			return session.EventPage{}, err
 		}
@@ -64,7 +70,7 @@ func readEvents(ctx context.Context, table fsm.Reader, q *session.ListEvents) (s
 
 // readEventBatch adds matching events to the page. It sets page.More if there may be further
 // ones.
-func readEventBatch(v *machine.View, q *session.ListEvents, page *session.EventPage) error {
+func readEventBatch(ctx context.Context, v *machine.View, q *session.ListEvents, page *session.EventPage) error {
 	if page.Index.IsZero() {
 		page.Index = v.Index // index of the first batch, because later batches may be newer
 	}
@@ -96,8 +102,9 @@ func readEventBatch(v *machine.View, q *session.ListEvents, page *session.EventP
 		}
 		if q.Matches(&e) {
 			page.Events = append(page.Events, e)
+			fault = session.Hold(ctx, len(page.Events)*eventBytes)
 		}
-		return true
+		return fault == nil
 	})
 	return cmp.Or(err, fault)
 }

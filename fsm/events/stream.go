@@ -23,7 +23,7 @@ type subscriber struct {
 	resumed bool // all stored events for this stream were read
 
 	wake  chan struct{} // receives a value when an event is queued or the stream ends with an error
-	queue []session.Event
+	queue []*session.Event
 	err   error
 }
 
@@ -85,7 +85,13 @@ func (f *subscriber) next(ctx context.Context) (session.Event, error) {
 // earlier returns the next event from before the stream began.
 func (f *subscriber) earlier(ctx context.Context) (session.Event, bool, error) {
 	for !f.resumed && len(f.backlog) == 0 {
+		select {
+		case f.s.feed.replaying <- struct{}{}:
+		case <-ctx.Done():
+			return session.Event{}, false, ctx.Err()
+		}
 		page, err := readEvents(ctx, f.s.core.Background().Table(), &f.resume)
+		<-f.s.feed.replaying
 		if err != nil {
 			return session.Event{}, false, err
 		}
@@ -112,7 +118,7 @@ func (f *subscriber) queued() (session.Event, bool, error) {
 	case len(f.queue) == 0:
 		return session.Event{}, false, nil
 	}
-	e := f.queue[0]
+	e := *f.queue[0]
 	if f.queue = f.queue[1:]; len(f.queue) == 0 {
 		f.queue = nil // frees the memory, because most streams are idle
 	}

@@ -16,14 +16,15 @@ func (s *Items) GetItem(ctx context.Context, name session.ItemName, at session.C
 	if err := session.ValidItemName(name); err != nil {
 		return session.ItemView{}, err
 	}
-	key := format.ItemKey(format.ItemName(name.Namespace, name.Key))
 	var v session.ItemView
 	ok, err := s.core.Lookup(ctx, at, func(table fsm.Table) (live bool, expired session.Time, err error) {
-		raw, there, seen, err := table.Get(key)
-		if v = (session.ItemView{Now: table.Now, Index: seen.Index}); err != nil || !there {
-			return false, 0, err
-		}
-		is, there, err := seen.Item(name.Namespace, raw)
+		is, there, seen, err := peekItem(table, name, func(value []byte, borrowed bool) ([]byte, error) {
+			if err := session.Hold(ctx, len(value)); err != nil || !borrowed {
+				return value, err
+			}
+			return bytes.Clone(value), nil
+		})
+		v = session.ItemView{Now: table.Now, Index: seen.Index}
 		if there && seen.MayHaveEnded(&is) {
 			is, there, v.Index, err = viewItem(table, name)
 		}
@@ -39,6 +40,28 @@ func (s *Items) GetItem(ctx context.Context, name session.ItemName, at session.C
 		err = session.AsOf(errNoItem, v.Index)
 	}
 	return v, err
+}
+
+// peekItem reads this node's copy of an item. Its value may be in the table's memory, so the result has what "keep" returns instead.
+func peekItem(table fsm.Reader, name session.ItemName, keep func(value []byte, borrowed bool) ([]byte, error)) (is format.ItemRecord, there bool, seen machine.Seen, err error) {
+	key := format.ItemKey(format.ItemName(name.Namespace, name.Key))
+	err = table.PeekAll([][]byte{key}, func(_ int, at *machine.Seen, raw []byte, borrowed bool) (err error) {
+		there, seen = false, *at
+		if raw != nil {
+			is, there, err = seen.Item(name.Namespace, raw)
+		}
+		if there && err == nil {
+			is.Value, err = keep(is.Value, borrowed)
+		}
+		return err
+	})
+	return is, there && err == nil, seen, err
+}
+
+// HasOwner reports whether this node's copy of an item has an owner. It doesn't wait, so the copy may be outdated.
+func (s *Items) HasOwner(name session.ItemName) bool {
+	is, there, _, _ := peekItem(s.core.Background().Table(), name, func([]byte, bool) ([]byte, error) { return nil, nil })
+	return there && is.Owner != ""
 }
 
 // viewItem reads an item and its session from one state.
@@ -58,6 +81,10 @@ const pageBytes = 1 << 20
 
 // ListItems returns the keys of live items in byte order.
 func (s *Items) ListItems(ctx context.Context, l session.ListItems) (session.ItemPage, error) {
+	return fsm.Metered(ctx, func() (session.ItemPage, error) { return s.listItems(ctx, l) })
+}
+
+func (s *Items) listItems(ctx context.Context, l session.ListItems) (session.ItemPage, error) {
 	limit, err := session.ListLimit(l.Limit)
 	if err = cmp.Or(err, session.ValidNamespace(l.Namespace), session.ValidOwner(l.Owner)); err != nil {
 		return session.ItemPage{}, err
@@ -97,9 +124,12 @@ func (s *Items) ListItems(ctx context.Context, l session.ListItems) (session.Ite
 		}
 		page.Keys = append(page.Keys, own)
 		if l.Values {
+			size += len(is.Value)
+			if err := session.Hold(ctx, size); err != nil {
+				return false, err
+			}
 			is.Value = bytes.Clone(is.Value) // the table's memory is valid only during the search
 			page.Items = append(page.Items, is.Item)
-			size += len(is.Value)
 		}
 		return true, err
 	})

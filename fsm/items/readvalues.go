@@ -42,7 +42,7 @@ func (s *Items) ReadValues(ctx context.Context, r session.ReadValues) (session.V
 				return false, 0, err
 			}
 		}
-		live, expired, err = lookupValues(table, namespace, keys, &r, &read)
+		live, expired, err = lookupValues(ctx, table, namespace, keys, &r, &read)
 		for i := range read.Values {
 			if v := &read.Values[i]; err == nil && v.Kind == session.MembersValue {
 				v.Fields, err = blinder.OpenMembers(v.Fields)
@@ -83,16 +83,17 @@ func storedParts(r *session.ReadValues, blinder *session.Blinder) []session.Valu
 
 // lookupValues reads the values with the given keys of the table. The result is "live" only if
 // all of them are.
-func lookupValues(table fsm.Table, namespace string, keys [][]byte, r *session.ReadValues, read *session.ValuesRead) (live bool, expired session.Time, err error) {
-	parts, values, measure, now := r.Parts, read.Values, r.Measure, table.Now
+func lookupValues(ctx context.Context, table fsm.Table, namespace string, keys [][]byte, r *session.ReadValues, read *session.ValuesRead) (live bool, expired session.Time, err error) {
+	parts, values, now := r.Parts, read.Values, table.Now
 	limit := cmp.Or(r.Limit, math.MaxInt)
 	var sum struct {
 		size, live int
 		expired    session.Time
+		noRoom     bool // the remaining values are only measured, so that the read waits once, and not if it's too large anyway
 	}
 	err = table.PeekAll(keys, func(i int, seen *machine.Seen, raw []byte, borrowed bool) error {
 		if i == 0 {
-			sum.size, sum.live, sum.expired = 0, 0, 0
+			sum.size, sum.live, sum.expired, sum.noRoom = 0, 0, 0, false
 		}
 		if values[i] = (session.Value{}); raw == nil {
 			return nil
@@ -108,7 +109,8 @@ func lookupValues(table fsm.Table, namespace string, keys [][]byte, r *session.R
 		var v session.Value
 		switch {
 		case parts == nil || parts[i].Whole.Has(is.Kind):
-			if borrowed && sum.size <= limit {
+			sum.noRoom = sum.noRoom || session.Hold(ctx, sum.size+len(is.Value)) != nil
+			if borrowed && !sum.noRoom {
 				is.Value = bytes.Clone(is.Value)
 			}
 			v, err = is.DecodeValue()
@@ -119,16 +121,17 @@ func lookupValues(table fsm.Table, namespace string, keys [][]byte, r *session.R
 		}
 		sum.live++
 		sum.size += v.ReadSize()
-		switch {
-		case sum.size <= limit:
-			values[i] = v
-		case !measure || sum.size > session.MaxValueReadBytes:
+		if sum.size > limit {
 			return session.ErrReadTooLarge
+		}
+		if sum.noRoom = sum.noRoom || session.Hold(ctx, sum.size) != nil; !sum.noRoom {
+			values[i] = v
 		}
 		return err
 	})
-	if read.Size = sum.size; err == nil && sum.size > limit {
-		err = session.ErrReadTooLarge
+	if err == nil && sum.noRoom {
+		_ = session.Hold(ctx, sum.size) // tells the meter what to wait for
+		err = session.ErrMustWait
 	}
 	if err != nil {
 		clear(values) // the caller may wait for memory

@@ -48,10 +48,6 @@ func TestReadValues_ReturnsParts(t *testing.T) {
 		if got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
-		r.Limit, r.Measure = 1, true
-		if measured, err := leader.ReadValues(t.Context(), r); measured.Size != read.Size || (err != nil) != (read.Size > 1) {
-			t.Errorf("%s: measured %d of %d bytes, %v", want, measured.Size, read.Size, err)
-		}
 	}
 }
 

@@ -110,7 +110,7 @@ type Call struct {
 	staleCookies bool
 	hasAPIKey    bool // SentKey is neither the console's nor the cluster key
 
-	heldKiB uint16 // what the body adds to Node.bodies; a wider field would put Call into a larger size class
+	shares *shares
 }
 
 // newRequestID returns an id that names a request in the logs. It is not secret. The node ignores ids sent by clients, because
@@ -231,8 +231,7 @@ func (c *Call) Send(status int, body []byte) error {
 	}
 	c.head(status)
 	c.Size = len(body)
-	// An error means that the client has disconnected, so there is nobody to report it to.
-	_, _ = c.w.Write(body)
+	c.transmit(body)
 	return nil
 }
 
@@ -265,12 +264,4 @@ func (c *Call) RespondResult(value any, err error) error {
 		return err
 	}
 	return c.RespondJSON(http.StatusOK, value)
-}
-
-// Reserve returns an error if the response is part of a batch that has no room for a large body.
-func (c *Call) Reserve(size int) error {
-	if batch, ok := c.w.(interface{ Reserve(size int) error }); ok {
-		return batch.Reserve(size)
-	}
-	return nil
 }

@@ -14,6 +14,7 @@ import (
 type deadlineContext struct {
 	parent context.Context
 	at     time.Time
+	meter  session.Meter
 
 	once    sync.Once
 	started atomic.Bool // the next two fields are set
@@ -53,6 +54,9 @@ func (d *deadlineContext) Err() error {
 }
 
 func (d *deadlineContext) Value(key any) any {
+	if key == (session.MeterKey{}) {
+		return d.meter
+	}
 	if d.started.Load() {
 		return d.timed.Value(key)
 	}

@@ -69,18 +69,34 @@ func (s *Store) ReadValues(ctx context.Context, r session.ReadValues) (session.V
 	if err := cmp.Or(s.begin(ctx, "ReadValues"), session.ValidValueKeys(r.Namespace, r.Keys)); err != nil {
 		return session.ValuesRead{}, err
 	}
+	for {
+		read, err := s.readValues(ctx, r)
+		if err != session.ErrMustWait || r.Hint {
+			return read, err
+		}
+		if err := session.AwaitMemory(ctx); err != nil {
+			return read, err
+		}
+	}
+}
+
+func (s *Store) readValues(ctx context.Context, r session.ReadValues) (session.ValuesRead, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	var size int
 	read := session.ValuesRead{Now: now(), Values: make([]session.Value, len(r.Keys))}
 	for i, key := range r.Keys {
 		read.Values[i] = s.get(r.Namespace, key, read.Now)
 		if r.Parts != nil {
 			cut(&read.Values[i], r.Parts[i])
 		}
-		read.Size += read.Values[i].ReadSize()
+		size += read.Values[i].ReadSize()
 	}
-	if r.Limit > 0 && read.Size > r.Limit {
-		return session.ValuesRead{Size: read.Size}, session.ErrReadTooLarge
+	if r.Limit > 0 && size > r.Limit {
+		return session.ValuesRead{}, session.ErrReadTooLarge
+	}
+	if err := session.Hold(ctx, size); err != nil {
+		return session.ValuesRead{}, err
 	}
 	return read, nil
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/budget"
 	"github.com/holdfastdb/holdfast/api/console"
 	"github.com/holdfastdb/holdfast/api/figures"
 	"github.com/holdfastdb/holdfast/api/redis"
@@ -50,7 +51,8 @@ type Server struct {
 	sim      Simulation // zero in production
 	log      *slog.Logger
 	registry *prometheus.Registry
-	explain  Explain // nil in tests
+	explain  Explain        // nil in tests
+	budget   *budget.Budget // for the requests on all ports
 
 	// The parts, in the order in which they are opened.
 	credentials *credentials.Credentials
@@ -112,7 +114,8 @@ func open(cfg config.Config, sim Simulation, log *slog.Logger, registry *prometh
 	}
 	logged := problemlog.New(log.Handler())
 	s := &Server{
-		cfg: cfg, sim: sim, log: slog.New(logged), logged: logged, registry: registry,
+		budget: budget.New(),
+		cfg:    cfg, sim: sim, log: slog.New(logged), logged: logged, registry: registry,
 		requests: new(figures.Requests), notices: newNotices(),
 		listening: make(chan struct{}), drainAsked: make(chan struct{}), broken: make(chan error, 1), fileChecks: make(chan chan struct{}),
 	}

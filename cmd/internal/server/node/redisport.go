@@ -23,7 +23,7 @@ func (s *Server) openRedis() (err error) {
 		NodeAddr: s.cfg.RedisNodeAddr(), Ready: func() bool { return s.node.Ready() == nil }, LeaderResponds: s.leaderResponds, Replicas: s.replicas,
 		Stale: s.isCutOff(time.Now()), OnRejected: func(r redis.Rejection) { s.notices.rejected.add(s.log, r, time.Now()) },
 		Local: s.cfg.RedisConsistency == config.RedisLocal, FinalDelete: s.cfg.RedisFinalDelete, ExpireSlack: s.cfg.RedisExpireSlack,
-		MaxConnections: s.cfg.RedisMaxConns, Timeout: s.cfg.RequestTimeout, ClockGap: s.node.ClockGap,
+		MaxConnections: s.cfg.RedisMaxConns, Timeout: s.cfg.RequestTimeout, ClockGap: s.node.ClockGap, Budget: s.budget,
 		Version: s.cfg.Version, Logger: s.log.With("component", "redis"), Metrics: s.registry,
 	})
 	s.ports = append(s.ports, port{flag: "redis-addr", addr: s.cfg.RedisAddr, server: s.redis})

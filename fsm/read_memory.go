@@ -1,0 +1,21 @@
+package fsm
+
+import (
+	"context"
+
+	"github.com/holdfastdb/holdfast/session"
+)
+
+// Metered runs a read that calls session.Hold. Whenever the read must wait for memory, Metered drops its result, waits outside the
+// table's lock, and runs the read again. So the read must change nothing before its last Hold.
+func Metered[T any](ctx context.Context, read func() (T, error)) (result T, err error) {
+	for {
+		if result, err = read(); err != session.ErrMustWait {
+			return result, err
+		}
+		result = *new(T)
+		if err := session.AwaitMemory(ctx); err != nil {
+			return result, err
+		}
+	}
+}
