@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import json
 import signal
+import socket
 import threading
 from datetime import timedelta
-from typing import Any
+from itertools import count
+from typing import Any, Callable
 from unittest import mock
 from uuid import UUID, uuid4
 
@@ -21,7 +23,8 @@ from django_holdfast._migration import eager, importing
 from django_holdfast._migration import lock as import_lock
 from django_holdfast._site.conf import get_holdfast
 from django_holdfast._token_sessions import imported
-from django_holdfast.client import HoldfastError, Items, UnavailableError
+from django_holdfast.client import Holdfast, HoldfastError, Items, UnavailableError
+from django_holdfast.client.node import Node
 from django_holdfast.locks import Lock
 from django_holdfast.services import SessionService
 
@@ -194,6 +197,50 @@ class EagerImportTests(ImportTests):
                 self.assertRegex(run("user_sessions"), "(?s)logouts since the interruption.*Continuing")
                 self.assertEqual((list(filter(validate, tokens)), self.live()), (tokens[1:], 4))
 
+    def test_rows_are_sent_together(self) -> None:
+        tokens = [self.login() for _ in range(70)]
+        together = mock.patch.object(Node, "exchange_all", autospec=True, side_effect=Node.exchange_all)
+        with together as send, mock.patch.object(eager, "_create", wraps=eager._create) as alone:
+            run("user_sessions")
+        self.assertEqual([len(call.args[1]) for call in send.call_args_list], [64, 6])
+        self.assertLess(alone.call_count, 64)  # a busy machine may cause retries
+        self.assertEqual(len({validate(token).id for token in tokens}), 70)
+
+    def lose_responses(self, error: type[Exception], meanwhile: Callable[[], Any] = lambda: None) -> Any:
+        """Lets the nodes execute all requests that are sent together, but delivers only two responses."""
+
+        def lose(*arguments: Any, real: Any = Node.exchange_all) -> Any:
+            yield from list(real(*arguments))[:2]
+            meanwhile()
+            raise error
+
+        return mock.patch.object(Node, "exchange_all", lose)
+
+    def test_lost_responses_duplicate_nothing(self) -> None:
+        tokens = [self.login() for _ in range(5)]
+        for n, error in enumerate([ConnectionResetError, socket.timeout]):
+            passing_time = mock.patch.object(eager, "seconds_until", side_effect=count(3600, -1))
+            with self.subTest(error), configured(NAMESPACE=f"lost{n}"), passing_time, self.lose_responses(error):
+                self.assertIn("5 new", run("user_sessions"))
+                self.assertEqual((list(filter(validate, tokens)), self.live()), (tokens, 5))
+            revoke_elsewhere(self.ada)
+
+    def test_a_retry_undoes_no_logout(self) -> None:
+        for _ in range(5):
+            self.login()
+        logout = self.lose_responses(ConnectionResetError, lambda: revoke_elsewhere(self.ada))
+        with logout, self.assertRaisesRegex(CommandError, "Run it again"):
+            run("user_sessions")
+        self.assertIn("5 ended", run("user_sessions"))
+        self.assertEqual(self.live(), 0)
+
+    def test_resuming_does_not_send_a_finished_row_again(self) -> None:
+        """After a day, the nodes would have forgotten its idempotency key, and would create another session."""
+        self.login()
+        self.interrupt(after=3)
+        with mock.patch.object(Node, "exchange_all", side_effect=AssertionError):
+            self.assertIn("0 new, 1 were there", run("user_sessions"))
+
     def test_resuming_twice_and_later(self) -> None:
         bob = new_user("bob")
         kept, revoked = self.login(), self.login(bob)
@@ -275,7 +322,7 @@ class EagerImportTests(ImportTests):
     def test_an_import_stops_once_another_has_its_lock(self) -> None:
         for _ in range(3):
             self.login()
-        for owner, step in (eager, "_create"), (SessionService, "invalidate_session"):
+        for owner, step in (get_holdfast(), "_try_all"), (SessionService, "invalidate_session"):
 
             def take_over(*arguments: Any, real: Any = getattr(owner, step)) -> Any:  # noqa: B008
                 imported.imports().put(import_lock.KEY, b"another", 600)
@@ -402,12 +449,12 @@ class OwnClusterTests(ImportTests):
             self.addCleanup(cluster.stop)
             leader = cluster.leader()
 
-            def create(*arguments: Any, real: Any = eager._create, leader: Any = leader) -> Any:
-                session = real(*arguments)
+            def create(*arguments: Any, real: Any = Holdfast._try_all, leader: Any = leader) -> Any:
+                responses = real(*arguments)
                 leader.end(signal.SIGKILL)
-                return session
+                return responses
 
             with self.subTest(action), configured(ADDRESSES=cluster.addresses, KEY=cluster.key, TIMEOUT=60):
-                with mock.patch.object(eager, "_create", create):
+                with mock.patch.object(Holdfast, "_try_all", create):
                     self.assertIn(message, run("user_sessions", connections=2))
                 self.assertEqual(len(list(filter(validate, tokens))), 3)

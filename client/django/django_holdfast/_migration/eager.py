@@ -11,25 +11,36 @@ from __future__ import annotations
 import json
 from collections import Counter
 from concurrent.futures import Executor, ThreadPoolExecutor
-from ipaddress import ip_interface
-from itertools import islice
-from typing import Any, Callable, Iterable, Iterator
+from functools import partial
+from ipaddress import ip_address
+from itertools import chain, islice
+from typing import Any, Callable, Iterable, Iterator, NamedTuple
 
 from django.db.models import Max
 
 from .._site import users
 from .._site.conf import get_holdfast, setting
-from .._token_sessions import imported, operations, passwords
+from .._token_sessions import imported, passwords
 from ..client import HoldfastError, Items, SessionLimitError
 from ..client.browser.addresses import device_headers
 from ..client.bulk import MOST_ITEMS, OF_THE_ITEM, Row, parts
+from ..client.node import MOST_IDLE, Answer
 from ..client.sessions import SESSIONS, names
-from ..models import UserSession
 from ..services import SessionService
 from .importing import Import, seconds_until
 from .oldtable import OldSession, OldTable
 
 MAX_IDLE_SECONDS = 90 * 86400  # the nodes' limit
+_CREATE = SESSIONS + "create/"
+
+
+class _Plan(NamedTuple):
+    """The request that creates a row's session. The nodes recognize a retry only if its body is the same."""
+
+    old: OldSession
+    body: dict[str, Any]
+    device: dict[str, str]
+    key: str  # the Idempotency-Key
 
 
 class EagerImport(Import):
@@ -61,7 +72,7 @@ class EagerImport(Import):
                 first, last = self.source.bookmark(batch[0]), self.source.bookmark(batch[-1])
                 self.state.update(after=first, reached=max(last, self._interrupted_at))
                 self._remember()
-                self._import_batch(self._accepted(batch), pool)
+                self._import_batch(self._accepted(batch), pool, min(connections, MOST_IDLE))
                 yield
         self.state.update(after="", done=True)
         self._remember()
@@ -106,41 +117,71 @@ class EagerImport(Import):
         self.counts["refused"] += 1
         self.rejections[reason] += 1
 
-    def _import_batch(self, batch: list[OldSession], pool: Executor) -> None:
+    def _import_batch(self, batch: list[OldSession], pool: Executor, width: int) -> None:
         ids: list[Row] = []
         hashes: list[Row] = []
         tokens: list[Row] = []
         site = passwords._site_hashes()[0]
-        for old, outcome in zip(batch, self._each(pool, self._import_row, batch)):
+        groups = (batch[at : at + width] for at in range(0, len(batch), width))
+        for old, outcome in zip(batch, chain.from_iterable(self._import_rows(group, pool) for group in groups)):
             if isinstance(outcome, HoldfastError):
                 self._reject(str(outcome))
             elif isinstance(outcome, str):
                 self.counts[outcome] += 1
             else:
                 self.counts["new"] += 1
+                created = json.loads(outcome.body)
+                session_id = created["session"]["id"]
                 token, ttl = str(old.row.pk), seconds_until(old.row.expires_at) + passwords.KEPT
-                ids.append((outcome.id, b"", ttl, ""))
+                ids.append((session_id, b"", ttl, ""))
                 if hasattr(old.user, "get_session_auth_hash"):
-                    hashes.append((outcome.id, f"{site}\n{old.user.get_session_auth_hash()}".encode(), ttl, ""))
+                    hashes.append((session_id, f"{site}\n{old.user.get_session_auth_hash()}".encode(), ttl, ""))
                 # The item has no owner, so it outlives a logout, and tells a resumed import that the row is done.
-                sealed = imported.SEALED + imported.seal(str(outcome.token).encode(), token)
+                sealed = imported.SEALED + imported.seal(created["token"].encode(), token)
                 tokens.append((imported.key_of(token), sealed, ttl, ""))
         self._each(pool, _session_ids(self.state["run"]).create_many, parts(ids))
         self._each(pool, passwords.get_items().create_many, parts(hashes))
         self._each(pool, self.items.create_many, parts(tokens))  # last, because it completes the rows
 
-    def _import_row(self, old: OldSession) -> UserSession | HoldfastError | str:
-        """Returns the new session, the cluster's rejection, "there", or "ended"."""
-        digest = imported.key_of(f"{self.source.namespace}/{old.row.pk}")
-        method = f"import-{digest[:12]}"
-        may_exist = self.source.bookmark(old.row) <= self._interrupted_at
+    def _import_rows(self, group: list[OldSession], pool: Executor) -> list[Answer | HoldfastError | str]:
+        """Sends the rows together, and returns their outcomes. Any row that needs more goes through ``_import_row``."""
+        plans = [self._plan(old) for old in group]
+        answers: list[Answer | None] = [None] * len(plans)
+        if not any(map(self._may_exist, group)):
+            self._renew_lock()
+            answers = get_holdfast()._try_all(_CREATE, [(plan.body, plan.device, plan.key) for plan in plans])
+        rest = iter(self._each(pool, self._import_row, [plan for plan, answer in zip(plans, answers) if not answer]))
+        return [answer or next(rest) for answer in answers]
+
+    def _may_exist(self, old: OldSession) -> bool:
+        """Reports whether an interrupted run may have created the row's session."""
+        return self.source.bookmark(old.row) <= self._interrupted_at
+
+    def _plan(self, old: OldSession) -> _Plan:
+        """Plans a session that lasts until the row expires, even if it's never used."""
+        key = imported.key_of(f"{self.source.namespace}/{old.row.pk}")
+        seconds, writable = seconds_until(old.row.expires_at), setting("BROWSER_WRITABLE")
+        body = {
+            "user_id": users.id_of(old.user),
+            "tenant_id": old.tenant_id,
+            "data": old.data,
+            "auth": {"method": f"import-{key[:12]}"},  # without a time, because an import isn't a recent login
+            "writable_keys": ["session_data"] if writable is None else names(writable),
+            "absolute_timeout": f"{seconds}s",
+            "idle_timeout": f"{min(seconds, MAX_IDLE_SECONDS)}s",
+        }
+        return _Plan(old, body, _device_headers(old.row), key)
+
+    def _import_row(self, plan: _Plan) -> Answer | HoldfastError | str:
+        """Returns the response with the new session, the cluster's rejection, "there", or "ended"."""
+        old, method, may_exist = plan.old, plan.body["auth"]["method"], self._may_exist(plan.old)
         if may_exist and self.items.get(imported.key_of(str(old.row.pk)), strong=True):
             return "there"
         orphan = self._revoke_orphan(old, method) if may_exist else ""
         if orphan and not _was_revoked_by_id(users.id_of(old.user), orphan):  # a logout came first
             return "ended"
         try:
-            return _create(old, method, digest + orphan)
+            return _create(plan, orphan)
         except HoldfastError as error:
             if may_exist and error.code in ("idempotency_conflict", "session_invalid"):
                 return "ended"
@@ -185,33 +226,19 @@ def _find_session(user_id: str, method: str) -> str:
 
 def _device_headers(row: Any) -> dict[str, Any]:
     try:
-        address = str(ip_interface(getattr(row, "ip_address", "")).ip)
+        address = str(ip_address(str(getattr(row, "ip_address", "")).partition("/")[0]))
     except ValueError:  # the nodes would reject the session
         address = ""
     return device_headers(address, getattr(row, "user_agent", ""))
 
 
-def _create(old: OldSession, method: str, idempotency_key: str) -> UserSession:
-    """Creates a session that lasts until the row expires, even if it's never used."""
-    seconds, writable = seconds_until(old.row.expires_at), setting("BROWSER_WRITABLE")
-    body = {
-        "user_id": users.id_of(old.user),
-        "tenant_id": old.tenant_id,
-        "data": old.data,
-        "auth": {"method": method},  # without a time, because an import isn't a recent login
-        "writable_keys": ["session_data"] if writable is None else names(writable),
-        "absolute_timeout": f"{seconds}s",
-    }
-
-    def send(**more: str) -> UserSession:
-        path, device = SESSIONS + "create/", _device_headers(old.row)
-        response = get_holdfast().write("POST", path, {**body, **more}, device, idempotency_key=idempotency_key)
-        return operations.cluster()._found(response)
-
+def _create(plan: _Plan, orphan: str) -> Answer:
+    """Creates a session, with retries. ``orphan`` is the ID of the session that it replaces, or ""."""
+    send = partial(get_holdfast().write, "POST", _CREATE, headers=plan.device, idempotency_key=plan.key + orphan)
     try:
-        return send(idle_timeout=f"{min(seconds, MAX_IDLE_SECONDS)}s")
+        return send(plan.body)
     except HoldfastError as error:
         if not error.detail.startswith("idle_timeout"):
             raise
     # The minimum depends on the nodes' --touch-interval. Their default covers any lifetime below that minimum.
-    return send()
+    return send({name: value for name, value in plan.body.items() if name != "idle_timeout"})

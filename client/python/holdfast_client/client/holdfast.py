@@ -112,13 +112,22 @@ class Holdfast:
             headers["Idempotency-Key"] = idempotency_key or uuid.uuid4().hex
         if isinstance(body, dict):
             # JSON has no NaN. If a browser has sent one, the node rejects the call, and the browser gets status 400.
-            from_browser = headers.get("Holdfast-Authority") == "session"
-            try:
-                body = whole(json.dumps(body, ensure_ascii=False, allow_nan=from_browser)).encode()
-            except ValueError as error:
-                raise ValueError(f"session data must be JSON, without NaN, Infinity, or cycles: {error}") from error
+            body = _encode(body, allow_nan=headers.get("Holdfast-Authority") == "session")
             headers["Content-Type"] = "application/json"
         return self._call(method, with_query(path, query), headers, body)
+
+    def _try_all(self, path: str, posts: List[Tuple[Dict[str, Any], Dict[str, str], str]]) -> List[Optional[Answer]]:
+        """Sends several POST requests at once, without retries. Each has a body, headers, and an Idempotency-Key.
+
+        Returns the successful responses, with None for the others. Those may have been executed, so repeat them
+        unchanged with :meth:`write`.
+        """
+        shared = {"Authorization": self.authorization, "Content-Type": "application/json"}
+        requests = [
+            Request("POST", path, {**shared, **own, "Idempotency-Key": key}, _encode(body)) for body, own, key in posts
+        ]
+        answers = self.transport.attempt_all(requests) if requests else []
+        return [answer if answer and _is_success(answer) else None for answer in answers]
 
     def _batch(self, method: str, calls: List[Tuple[str, Dict[str, str]]]) -> List[Optional[Answer]]:
         """Sends up to 64 calls without a body in one request. Each is a path and its headers.
@@ -215,10 +224,21 @@ class _LowerCase(Dict[str, str]):
         return super().get(name.lower(), default)
 
 
+def _encode(body: Dict[str, Any], allow_nan: bool = False) -> bytes:
+    try:
+        return whole(json.dumps(body, ensure_ascii=False, allow_nan=allow_nan)).encode()
+    except ValueError as error:
+        raise ValueError(f"session data must be JSON, without NaN, Infinity, or cycles: {error}") from error
+
+
+def _is_success(answer: Answer) -> bool:
+    # A response without an index comes from a load balancer: no node has executed the request.
+    return bool(answer.status < 300 and "Holdfast-Index" in answer.headers)
+
+
 def successful(answer: Answer) -> Answer:
     """Returns the response, or raises its error."""
-    # A response without an index comes from a load balancer: no node has executed the request.
-    if answer.status >= 300 or "Holdfast-Index" not in answer.headers:
+    if not _is_success(answer):
         raise refusal(answer)
     return answer
 

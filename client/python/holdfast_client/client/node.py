@@ -8,8 +8,9 @@ import sys
 import threading
 import time
 from collections import deque
-from concurrent.futures import Future, wait
-from typing import Any, Callable, Deque, Optional, Tuple
+from concurrent.futures import Future, ThreadPoolExecutor, wait
+from itertools import islice
+from typing import Any, Callable, Deque, Iterator, List, Optional, Sequence, Tuple
 from urllib.parse import urlsplit
 
 CONNECT_TIMEOUT = 2  # maximum seconds to open a connection; a running machine accepts it within milliseconds
@@ -114,6 +115,26 @@ class Node:
                 pass  # the node has probably closed the idle connection; the request can be sent again
         return self._exchange(self._connect_within(patience), request, patience)
 
+    def exchange_all(self, requests: Sequence[Any], patience: Patience) -> Iterator[Answer]:
+        """Sends requests at once, each on its own connection, and then yields their responses in order.
+
+        It leaves out the last requests if there are too few connections.
+        """
+        missing = min(len(requests), MOST_IDLE) - len(self._idle)
+        if missing > 0:
+            with ThreadPoolExecutor(missing, "holdfast-connect") as pool:
+                list(pool.map(lambda _: self.keep(self._connect_within(patience)), range(missing)))
+        taken = deque(islice(iter(self.take, None), len(requests)))
+        try:
+            for connection, data in zip(taken, list(map(_encode, taken, requests))):  # so that they leave together
+                connection.sock.settimeout(patience.to_send)
+                connection.sock.sendall(data)
+            while taken:
+                yield self._receive(taken.popleft(), patience)
+        finally:
+            for connection in taken:
+                connection.close()
+
     def _connect_within(self, patience: Patience) -> http.client.HTTPConnection:
         """Opens a connection in another thread, because a socket's timeout doesn't limit the DNS lookup."""
         if _sockets_are_bound():
@@ -156,14 +177,20 @@ class Node:
         return connection
 
     def _exchange(self, connection, request, patience: Patience) -> Answer:
+        try:
+            connection.sock.settimeout(patience.to_send)
+            connection.request(request.method, request.path, request.body, request.headers)
+        except BrokenPipeError:
+            pass  # the node may have rejected a long body before it had all of it
+        except BaseException:
+            connection.close()
+            raise
+        return self._receive(connection, patience)
+
+    def _receive(self, connection: Any, patience: Patience) -> Answer:
         reader: Any = _Reader(connection.sock, patience)
         connection.response_class = lambda _, method: http.client.HTTPResponse(reader, method=method)
         try:
-            connection.sock.settimeout(patience.to_send)
-            try:
-                connection.request(request.method, request.path, request.body, request.headers)
-            except BrokenPipeError:
-                pass  # the node may have rejected a long body before it had all of it
             response = connection.getresponse()
             if reader.has_ended:  # http.client takes this for the end of the headers
                 raise http.client.RemoteDisconnected("the connection broke within the response's headers")
@@ -216,6 +243,17 @@ class Node:
         self._idle = deque()
         self.asked = False
         self.probed = float("-inf")
+
+
+def _encode(connection: Any, request: Any) -> bytes:
+    """Begins a request on a connection, and returns the bytes that the caller must send."""
+    parts: List[bytes] = []
+    connection.send = parts.append
+    try:
+        connection.request(request.method, request.path, request.body, request.headers)
+    finally:
+        del connection.send
+    return b"".join(parts)
 
 
 def _sockets_are_bound() -> bool:

@@ -12,7 +12,7 @@ import time
 from contextvars import ContextVar
 from functools import lru_cache, partial
 from itertools import chain, repeat
-from typing import Dict, Optional, Set
+from typing import Dict, List, Optional, Set
 
 from .errors import PASSING, HoldfastError, UnavailableError, refusal
 from .node import OVERDUE_TIME, Answer, Node, Patience, parse_address
@@ -118,6 +118,23 @@ class Transport:
             return self._call(request, limit)
         finally:
             alarm.cancel()
+
+    def attempt_all(self, requests: List[Request]) -> List[Optional[Answer]]:
+        """Makes one attempt of each request, and returns the responses, with None where there is none.
+
+        Writes that arrive together share a Raft round. So they cost the nodes much less than those of several threads.
+        """
+        node, began = self.next(), time.monotonic()
+        answers: List[Optional[Answer]] = [None] * len(requests)
+        try:
+            for at, answer in enumerate(node.exchange_all(requests, self.begin(node, requests[0], self.timeout))):
+                answers[at] = answer
+        except socket.timeout:
+            self.fail(node, timed_out=True)
+        except (OSError, http.client.HTTPException):
+            pass  # the node may only have closed an idle connection
+        self.record(node, requests[0], began, answers[0])
+        return answers
 
     def _report_silence(self) -> None:
         if not self._is_silent:

@@ -95,7 +95,7 @@ class Command(BaseCommand):
             "--data", metavar="FUNCTION", help="the dotted path of a function that returns more session data for a user"
         )
         parser.add_argument(
-            "--connections", type=number, help="concurrent calls to the nodes; default: 4, or 32 for session_manager's table"
+            "--connections", type=number, help="concurrent calls to the nodes; default: 4, or 64 for session_manager's table"
         )
 
     def handle(self, **options):
@@ -122,7 +122,7 @@ class Command(BaseCommand):
 
     def _import(self, source: str, rows, dry_run: bool, again: bool, connections: Optional[int], options: dict) -> None:
         if rows.model._meta.pk.name == "session_id":
-            return self._import_eagerly(rows, dry_run, again, connections or 32, options.get("data"))
+            return self._import_eagerly(rows, dry_run, again, connections or 64, options.get("data"))
         if options.get("data"):
             raise CommandError("--data needs session_manager's table, whose key is session_id, and no --column.")
         if source == OLD_TABLE and not dry_run and imported.is_eager(imported.state_of(source)):
