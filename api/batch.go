@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"encoding/base64"
@@ -88,6 +89,14 @@ func (s *Server) batch(c *request.Call) error {
 		body = append(results[i].appendTo(body), ',')
 	}
 	return c.Respond(http.StatusOK, append(body[:len(body)-1], "]}\n"...))
+}
+
+// beginsWithRead reports whether the first call of a batch looks like a read, in which case all of them are. It leaves the body unread.
+func beginsWithRead(c *request.Call) bool {
+	body := bufio.NewReader(c.Request.Body)
+	c.Request.Body = io.NopCloser(body)
+	beginning, _ := body.Peek(body.Size())
+	return bytes.Contains(beginning, []byte(`"GET"`))
 }
 
 // runCalls serves the calls of a batch.

@@ -143,7 +143,8 @@ func TestMemory_FullQueuesDelayOnlyLargeRequests(t *testing.T) {
 		"large take":           {"POST", "/api/items/ns/owned/take/", "", "", 503, "overloaded", 2 * time.Second},
 		"batch of large reads": {"POST", "/api/batch/", sameCalls(8, get), "", 200, `"status":503`, 2 * time.Second},
 		"batch without a wait": {"POST", "/api/batch/", sameCalls(8, get), "Holdfast-Wait: no", 200, `"status":425`, 0},
-		"batch of writes":      {"POST", "/api/batch/", sameCalls(1, put), "", 200, `"status":201`, 0},
+		"batch of writes":      {"POST", "/api/batch/", sameCalls(1, put), "", 503, "overloaded", 2 * time.Second},
+		"batch of small reads": {"POST", "/api/batch/", sameCalls(64, `{"method":"GET","path":"/api/items/ns/`+large[:400]+`/"}`), "", 200, `"status":404`, 0},
 		"small save":           {"PUT", "/api/items/ns/k/", large[:16<<10], "", 201, "", 0},
 		"small read":           {"GET", "/api/items/ns/guest/", "", "", 200, "xxx", 0},
 		"list of keys":         {"GET", "/api/items/ns/", "", "", 200, "owned", 0},
@@ -230,4 +231,14 @@ func TestMemory_BatchesShareTheirGoroutines(t *testing.T) {
 		}
 		batches.Wait()
 	})
+}
+
+func TestMemory_ErasureDoesNotWait(t *testing.T) {
+	n := NewNode(t, withBudget)
+	for range 60 {
+		token, _ := n.Login(`{"user_id":"ada"}`)
+		n.Do("DELETE", "/api/sessions/current/", "", Token(token))
+	}
+	takePlaces(n.Config.Budget, budget.Results, 256<<10)
+	n.Do("POST", "/cluster/users/erase/", `{"user_id":"ada"}`, Bearer(n.Operator)).Want(200)
 }

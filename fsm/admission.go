@@ -77,13 +77,12 @@ func (s *Sessions) admit(ctx context.Context, e *format.Envelope, body format.Co
 // turnFor returns the turn that a command of this size needs.
 func (s *Sessions) turnFor(e *format.Envelope, body format.CommandBody, size int) turn {
 	rewritten, deleted := s.storedBytes(e, body)
-	weight := int64(min(max(size+rewritten+deleted, minWeight), admittedBytes))
-	onlyRemoves := rewritten == 0 && !takesTurns(e.Type, body)
+	weight := int64(min(max(size+rewritten, minWeight), admittedBytes))
 	switch {
-	case onlyRemoves && deleted < admittedBytes:
+	case deleted >= admittedBytes:
+		return turn{&s.writes[largeDeletes], admittedBytes}
+	case rewritten == 0 && !takesTurns(e.Type, body):
 		return turn{}
-	case onlyRemoves:
-		return turn{&s.writes[largeDeletes], weight}
 	case weight > 128<<10:
 		return turn{&s.writes[largeWrites], weight}
 	case weight > 16<<10:

@@ -87,12 +87,17 @@ func TestAdmission_WritesWaitOnlyForTheirLike(t *testing.T) {
 		write     func(*testing.T, *Member) error
 		want      error
 	}{
-		"small put among larger ones":  {[]int{64 << 10, 500_000}, put(1000), nil},
-		"medium put among large ones":  {[]int{500_000}, put(100_000), nil},
-		"large put among large ones":   {[]int{500_000}, put(200_000), session.ErrOverloaded},
-		"SET among small puts":         {[]int{1}, change(session.SetValue, "k"), nil},
-		"a field of a large hash":      {[]int{500_000}, change(session.SetFields, "0"), session.ErrOverloaded},
-		"a field of a large session":   {[]int{20_000}, patch, session.ErrOverloaded},
+		"small put among larger ones": {[]int{64 << 10, 500_000}, put(1000), nil},
+		"medium put among large ones": {[]int{500_000}, put(100_000), nil},
+		"large put among large ones":  {[]int{500_000}, put(200_000), session.ErrOverloaded},
+		"SET among small puts":        {[]int{1}, change(session.SetValue, "k"), nil},
+		"a field of a large hash":     {[]int{500_000}, change(session.SetFields, "0"), session.ErrOverloaded},
+		"a field of a large session":  {[]int{20_000}, patch, session.ErrOverloaded},
+		"DEL of one large value with a SET": {[]int{500_000}, func(t *testing.T, m *Member) error {
+			ops := []session.ValueOp{{Kind: session.DeleteValue, Key: "0"}, SetOp("k", "v", time.Hour)}
+			_, err := m.ChangeValues(t.Context(), session.ChangeValues{Namespace: "app", Ops: ops})
+			return err
+		}, nil},
 		"DEL of one large value":       {nil, change(session.DeleteValue, "0"), nil},
 		"DEL of megabytes among saves": {nil, change(session.DeleteValue, "0", "1", "2", "3", "4"), nil},
 	} {

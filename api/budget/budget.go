@@ -23,7 +23,7 @@ const (
 	Saves Kind = iota
 	// Public is what callers without an API key send. Anybody can do that slowly, which must not delay an app.
 	Public
-	// Others is any other input, such as a long list of keys. It can be a read or a logout, so it doesn't wait for saves.
+	// Others is the input of reads, logouts, and operators' calls, such as a long list of keys. It doesn't wait for saves.
 	Others
 	// Results are what a request reads from the table, until the client has received it.
 	Results

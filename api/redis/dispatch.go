@@ -39,12 +39,6 @@ func (s *Server) find(name []byte) *command {
 	return s.commands[string(lower[:len(name)])]
 }
 
-// worksInParts reports whether the command with this name handles its keys in parts, as MGET and DEL do. Only those may be very large.
-func (s *Server) worksInParts(name []byte) bool {
-	cmd := s.find(name)
-	return cmd != nil && cmd.flags&inParts != 0
-}
-
 // execute executes a command, or adds it to the pipeline or to the transaction.
 func (c *conn) execute(args [][]byte) {
 	cmd := c.srv.find(args[0])
@@ -66,7 +60,7 @@ func (c *conn) execute(args [][]byte) {
 		c.reject("ERR Can't execute '" + cmd.name + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context")
 	case c.queue != nil && cmd.flags&noMulti != 0:
 		c.reject("ERR Command not allowed inside a transaction")
-	case !c.awaitInput(len(args) * argumentBytes):
+	case !c.awaitInput(cmd, len(args)*argumentBytes):
 		c.rejectForMemory()
 	case c.queue != nil && cmd.flags&immediate == 0:
 		c.enqueue(cmd, args)

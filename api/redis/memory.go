@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"context"
 	"errors"
 	"os"
 	"time"
@@ -57,10 +58,7 @@ func (c *conn) reserveInput() {
 	if bytes == 0 || c.closing || !c.authenticated() {
 		return
 	}
-	c.input.Kind = budget.Saves
-	if c.srv.worksInParts(name) {
-		c.input.Kind = budget.Others
-	}
+	c.input.Kind = inputKind(c.srv.find(name))
 	if c.reserve(&c.input, c.keptBytes()+bytes+args*argumentBytes) {
 		c.in.expected = c.parser.Expected()
 	} else {
@@ -68,30 +66,74 @@ func (c *conn) reserveInput() {
 	}
 }
 
-// fitsInput reports whether the connection may hold this much for commands that have already arrived. It doesn't wait.
-func (c *conn) fitsInput(bytes int) bool {
-	c.input.Kind = budget.Others
-	return c.input.Fits(bytes)
+// inputKind returns the queues for a command's input. Reads and deletions of keys don't wait for saves.
+func inputKind(cmd *command) budget.Kind {
+	if cmd != nil && (cmd.flags&inParts != 0 || cmd.change == nil && cmd.transact == nil) {
+		return budget.Others
+	}
+	return budget.Saves
 }
 
-// awaitInput is like fitsInput, but waits. The commands of the pipeline go first.
-func (c *conn) awaitInput(bytes int) bool {
-	if c.fitsInput(bytes) {
+// awaitInput waits until the connection may hold this much for a command that has arrived, and reports whether it may. The
+// commands of the pipeline go first.
+func (c *conn) awaitInput(cmd *command, bytes int) bool {
+	if c.input.Kind = inputKind(cmd); c.input.Fits(bytes) {
 		return true
 	}
 	c.flush()
 	return c.reserve(&c.input, bytes)
 }
 
+// pipelineFits reports whether the connection may hold its pipeline's steps. It doesn't wait, because a shorter pipeline works too.
+func (c *conn) pipelineFits() bool {
+	if c.input.Kind = budget.Others; c.pending.grows {
+		c.input.Kind = budget.Saves
+	}
+	return c.input.Fits(len(c.pending.steps) * stepBytes)
+}
+
 // keptBytes returns the memory of the connection's transaction and its watched keys.
 func (c *conn) keptBytes() (bytes int) {
 	if c.queue != nil {
-		bytes = c.queue.bytes + len(c.queue.commands)*stepBytes
+		bytes = c.queue.bytes + len(c.queue.commands)*argumentBytes
 	}
 	for name := range c.watched {
 		bytes += len(name.key)
 	}
 	return bytes
+}
+
+// ifFull says what a read does if its results need a place, and none is free.
+type ifFull uint8
+
+const (
+	waitForPlace   ifFull = iota
+	failAsTooLarge        // the caller splits the read, so that a pipeline's small reads don't wait
+	readAnyway            // the read is part of a logout, and its caller drops the results at once
+)
+
+// resultMeter is the session.Meter of a connection.
+type resultMeter conn
+
+func (m *resultMeter) Hold(bytes int) error {
+	if m.ifFull == readAnyway {
+		return nil
+	}
+	return m.results.Hold(bytes)
+}
+
+func (m *resultMeter) Await(ctx context.Context) error {
+	if m.ifFull == failAsTooLarge {
+		return session.ErrReadTooLarge
+	}
+	return m.results.Await(ctx)
+}
+
+// readOr is like read, but lets the caller choose what happens if no place is free.
+func (c *conn) readOr(instead ifFull, r session.ReadValues) (session.ValuesRead, error) {
+	c.ifFull = instead
+	defer func() { c.ifFull = waitForPlace }()
+	return c.read(r)
 }
 
 // releaseResults ends the share of a command whose reply was written, along with the buffer that a large reply has grown.

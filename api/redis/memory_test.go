@@ -77,8 +77,9 @@ func TestMemory_CommandsWaitOnlyForTheirLike(t *testing.T) {
 		"large GET and saves":   {budget.Saves, [][]string{{"GET", key}}, `"`, false},
 		"oversized SET":         {budget.Saves, [][]string{{"SET", "k", strings.Repeat(large, 50)}}, "(error) ERR the value", false},
 		"many keys":             {budget.Others, [][]string{with("EXISTS", keys)}, "(integer) 0", true},
-		"long transaction":      {budget.Others, slices.Concat(times(1, "MULTI"), times(40, "INCR", "n"), times(1, "EXEC")), "[(integer) 1 ", true},
-		"long pipeline":         {budget.Others, times(1000, "INCR", "n"), "(integer) 1000", false},
+		"long transaction":      {budget.Saves, slices.Concat(times(1, "MULTI"), times(300, "INCR", "n"), times(1, "EXEC")), "[(integer) 1 ", true},
+		"long pipeline":         {budget.Saves, times(1000, "INCR", "n"), "(integer) 1000", false},
+		"deletes in MULTI":      {budget.Saves, slices.Concat(times(1, "MULTI"), times(300, "DEL", "k"), times(1, "EXEC")), "[(integer) 0 ", false},
 		"large GET":             {budget.Results, [][]string{{"GET", key}}, `"`, true},
 		"KEYS":                  {budget.Results, [][]string{{"KEYS", "*"}}, `["` + key, true},
 		"DEL of a large value":  {budget.Results, [][]string{{"DEL", key}}, "(integer) 1", false},
@@ -274,5 +275,58 @@ func TestQueue_AbandonedUploadIsDropped(t *testing.T) {
 		gone.Close()
 		time.Sleep(time.Second)
 		p.dial(t).want("(integer) 0", "EXISTS", "gone")
+	})
+}
+
+func TestMemory_FlaskLogoutDoesNotWait(t *testing.T) {
+	withPlacesTaken(t, budget.Results, []int{256 << 10}, func(t *testing.T, _ *served, p *pipes, _ func()) {
+		c, value := p.dial(t), flaskValue+strings.Repeat("x", 100_000)
+		c.want("OK", "SET", flaskKey, value, "EX", "3600")
+		began := time.Now()
+		if c.want("(integer) 1", "DEL", flaskKey); time.Since(began) > 0 {
+			t.Errorf("the logout took %v", time.Since(began))
+		}
+		c.want("OK", "SET", flaskKey, value, "EX", "3600") // a late save
+		c.want("(integer) 0", "EXISTS", flaskKey)
+	})
+}
+
+func TestMemory_SmallPipelinedReadsDoNotWait(t *testing.T) {
+	withPlacesTaken(t, budget.Results, []int{256 << 10}, func(t *testing.T, _ *served, p *pipes, _ func()) {
+		c := p.dial(t)
+		var gets [][]string
+		for i := range 40 {
+			c.want("OK", "SET", fmt.Sprint(i), strings.Repeat("x", 4000))
+			gets = append(gets, []string{"GET", fmt.Sprint(i)})
+		}
+		began := time.Now()
+		c.sendLater(gets...)
+		var last string
+		for range gets {
+			last = c.next()
+		}
+		if len(last) < 4000 || time.Since(began) > 0 {
+			t.Errorf("got %.30s after %v", last, time.Since(began))
+		}
+	})
+}
+
+func TestMemory_DeletesDoNotWaitForPipelinedSaves(t *testing.T) {
+	var store queuedStore
+	inFakeTime(t, func(cfg *redis.Config) { store.Store, cfg.Store = cfg.Store, &store }, func(t *testing.T, _ *served, p *pipes) {
+		c := p.dial(t)
+		c.want("OK", "SET", "k", "v")
+		store.until = time.Now().Add(10 * time.Second)
+		for range 128 {
+			other := p.dial(t)
+			go func() { _, _ = io.Copy(io.Discard, other.Conn) }()
+			other.sendLater(slices.Concat(times(20, "PING"), times(50, "SET", "other", "v"))...)
+		}
+		began := time.Now()
+		c.sendLater(with("DEL", slices.Repeat([]string{"k"}, 300)))
+		if got := c.next(); got != "(integer) 1" || time.Since(began) > 0 {
+			t.Errorf("the deletes took %v", time.Since(began))
+		}
+		time.Sleep(time.Minute)
 	})
 }

@@ -74,7 +74,7 @@ func (c *conn) enqueue(cmd *command, args [][]byte) {
 		c.reject("ERR the transaction is too large: at most 1024 commands with 1 MiB are allowed")
 		return
 	}
-	if q.fault == "" && !c.awaitInput(q.bytes+len(q.commands)*stepBytes) {
+	if q.fault == "" && !c.awaitInput(cmd, c.keptBytes()) {
 		c.rejectForMemory()
 		return
 	}
@@ -114,7 +114,7 @@ func (c *conn) runWatch(args [][]byte) {
 			return
 		}
 	}
-	if !c.awaitInput(c.keptBytes() + size) {
+	if !c.awaitInput(c.srv.find(args[0]), c.keptBytes()+size) {
 		c.out.Error(errLoading)
 		return
 	}

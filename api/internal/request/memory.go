@@ -24,6 +24,13 @@ func (c *Call) memory() *shares {
 // Results returns the call's share for what it reads. A batch divides it among its calls.
 func (c *Call) Results() *budget.Share { return &c.memory().results }
 
+// MeterReads makes the call's large reads wait for memory. They must not run concurrently, and may get session.ErrNoMemory.
+func (c *Call) MeterReads() {
+	if c.deadline.meter == nil {
+		c.deadline.meter = (*resultMeter)(c)
+	}
+}
+
 // resultMeter is the session.Meter of a call that isn't part of a batch.
 type resultMeter Call
 
@@ -46,13 +53,13 @@ func (c *Call) reserveBody(bytes int) error {
 	switch {
 	case c.Caller.Credential != CredentialKey:
 		body.Kind = budget.Public
-	case !c.Route.Writes, c.Route.NeedsOperator():
+	case !c.Route.Writes && c.Route.SavesNothing == nil, c.Route.NeedsOperator():
 		body.Kind = budget.Others
 	}
 	if body.Fits(bytes) {
 		return nil
 	}
-	if c.Route.MayLogOut != nil && c.Route.MayLogOut(c) {
+	if body.Kind == budget.Saves && c.Route.SavesNothing != nil && c.Route.SavesNothing(c) {
 		body.Kind = budget.Others
 	}
 	began, waited := time.Now(), session.QueueTime(c.Ctx)
@@ -68,16 +75,16 @@ func (c *Call) reserveBody(bytes int) error {
 }
 
 // receive reads a part of the body. It returns session.ErrNoMemory if the client is too slow for a place that others need.
-func (c *Call) receive(body io.Reader, into []byte) (int, error) {
+func (c *Call) receive(into []byte) (int, error) {
 	if c.shares == nil {
-		return body.Read(into)
+		return c.Request.Body.Read(into)
 	}
 	aborted := false
 	stop := c.shares.body.TimeClient(func() {
 		aborted = true
 		_ = http.NewResponseController(c.w).SetReadDeadline(time.Now())
 	})
-	n, err := body.Read(into)
+	n, err := c.Request.Body.Read(into)
 	if stop(); aborted {
 		return n, session.ErrNoMemory
 	}
