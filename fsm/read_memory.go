@@ -3,6 +3,7 @@ package fsm
 import (
 	"context"
 
+	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -18,4 +19,12 @@ func Metered[T any](ctx context.Context, read func() (T, error)) (result T, err 
 			return result, err
 		}
 	}
+}
+
+// viewBatch reads one batch of a list. The lists of requests that only read take turns, but those of logouts and upkeep never wait.
+func viewBatch(ctx context.Context, table Reader, read func(*machine.View) error) error {
+	if ctx.Value(session.MeterKey{}) == nil {
+		return table.View(read)
+	}
+	return table.ViewInTurn(ctx, read)
 }

@@ -4,11 +4,14 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
+	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -81,6 +84,25 @@ func TestMetered_ReadsCountTheirBytes(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestLists_TakeTurnsButNotForLogouts(t *testing.T) {
+	InBubble(t, 1, func(t *testing.T, l *Log) {
+		m, resume := l.Members[0], make(chan struct{})
+		m.Login("ada", "")
+		for range runtime.GOMAXPROCS(0) {
+			go func() { _ = m.Machine.ViewInTurn(t.Context(), func(*machine.View) error { <-resume; return nil }) }()
+		}
+		defer close(resume)
+		synctest.Wait()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+		defer cancel()
+		must.Get(m.List(ctx, session.List{UserID: "ada"}))(t)
+		_, err := m.List(new(tightMeter).in(ctx), session.List{UserID: "ada"})
+		WantCode(t, err, session.CodeOverloaded)
+		_, err = m.ListEvents(ctx, session.ListEvents{})
+		WantCode(t, err, session.CodeOverloaded)
+	})
 }
 
 func TestMetered_RejectedReadTouchesNothing(t *testing.T) {

@@ -8,6 +8,7 @@ package budget
 import (
 	"context"
 	"math"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -115,6 +116,9 @@ func (s *Share) Reserve(ctx context.Context, bytes int, limit time.Duration) err
 	select {
 	case q.taken <- struct{}{}:
 		s.moveTo(q)
+		// Go runs a woken goroutine ahead of those that the network has woken. With places changing hands all the time, Raft and
+		// logins would wait for seconds.
+		runtime.Gosched()
 		return nil
 	case <-time.After(limit):
 	case <-ctx.Done():

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
+	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -40,8 +41,6 @@ const (
 type feed struct {
 	most  int           // limit of subscribers
 	begun chan struct{} // receives a value when there is a subscriber after there was none
-	// replaying holds a value for each stream that reads stored events. If thousands ran at once, Raft would wait behind them for the CPU.
-	replaying chan struct{}
 
 	failedChecks int // in a row; only for checkFeed
 
@@ -59,7 +58,6 @@ func newFeed(most int) *feed {
 	return &feed{
 		most: most, begun: make(chan struct{}, 1), subscribers: make(map[*subscriber]struct{}), ofSession: make(map[session.ID]map[*subscriber]struct{}),
 		ofUser: make(map[string]map[*subscriber]struct{}), ofAll: make(map[*subscriber]struct{}),
-		replaying: make(chan struct{}, runtime.GOMAXPROCS(0)),
 	}
 }
 
@@ -273,7 +271,8 @@ func (d *feed) deliverPage(table fsm.Reader) (more bool, err error) {
 	}
 	// The lock is held while events are read. New subscribers and the readers of the queues
 	// wait meanwhile.
-	page, err := readEvents(context.Background(), table, &session.ListEvents{After: d.delivered, Limit: feedBatch})
+	atOnce := func(_ context.Context, read func(*machine.View) error) error { return table.View(read) }
+	page, err := readEvents(context.Background(), atOnce, &session.ListEvents{After: d.delivered, Limit: feedBatch})
 	if err != nil {
 		return false, err
 	}

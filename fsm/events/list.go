@@ -40,7 +40,7 @@ func (s *Events) listEvents(ctx context.Context, q session.ListEvents) (session.
 	if err != nil {
 		return session.EventPage{}, err
 	}
-	return readEvents(ctx, table, &q)
+	return readEvents(ctx, table.ViewInTurn, &q)
 }
 
 // Event reads an event from the current state of this node. It returns nil if the event was deleted.
@@ -54,10 +54,10 @@ func (s *Events) Event(id session.EventID) (*session.Event, error) {
 }
 
 // readEvents reads a page of events from the current state of this node.
-func readEvents(ctx context.Context, table fsm.Reader, q *session.ListEvents) (session.EventPage, error) {
+func readEvents(ctx context.Context, view func(context.Context, func(*machine.View) error) error, q *session.ListEvents) (session.EventPage, error) {
 	page := session.EventPage{Next: q.After, More: true}
 	for read := 0; page.More && len(page.Events) < q.Limit && read < maxEventsRead; read += eventBatch {
-		err := table.View(func(v *machine.View) error { return readEventBatch(ctx, v, q, &page) })
+		err := view(ctx, func(v *machine.View) error { return readEventBatch(ctx, v, q, &page) })
 		if err != nil {
 			return session.EventPage{}, err
 		}

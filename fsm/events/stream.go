@@ -85,13 +85,7 @@ func (f *subscriber) next(ctx context.Context) (session.Event, error) {
 // earlier returns the next event from before the stream began.
 func (f *subscriber) earlier(ctx context.Context) (session.Event, bool, error) {
 	for !f.resumed && len(f.backlog) == 0 {
-		select {
-		case f.s.feed.replaying <- struct{}{}:
-		case <-ctx.Done():
-			return session.Event{}, false, ctx.Err()
-		}
-		page, err := readEvents(ctx, f.s.core.Background().Table(), &f.resume)
-		<-f.s.feed.replaying
+		page, err := readEvents(ctx, f.s.core.Background().Table().ViewInTurn, &f.resume)
 		if err != nil {
 			return session.Event{}, false, err
 		}
