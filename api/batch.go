@@ -11,6 +11,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -115,6 +116,7 @@ func (s *Server) runCalls(c *request.Call, requests []*http.Request) []batchResu
 		if s.batchWorkers.Add(1) > maxBatchWorkers {
 			s.batchWorkers.Add(-1)
 			result.record(s, r)
+			runtime.Gosched() // the node is overloaded, and Raft must not wait for hundreds of whole batches
 			continue
 		}
 		workers.Go(func() {
