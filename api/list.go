@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -209,7 +208,7 @@ func userFilter(c *request.Call) (func(string, session.Profile) bool, error) {
 	}
 	text = spelling.Plain(unwrap(text))
 	return func(id string, p session.Profile) bool {
-		return text != "" && (spelling.Contains(id, text) || spelling.Contains(p.Email, text) || spelling.Contains(p.Name, text))
+		return hasPart(id, text) || hasPart(p.Email, text) || hasPart(p.Name, text)
 	}, nil
 }
 
@@ -263,38 +262,51 @@ func deviceFilter(c *request.Call) (func(*session.Device) bool, error) {
 	if err != nil {
 		return nil, err
 	}
-	program = session.Client{UserAgent: unwrap(program)}.Trimmed().UserAgent // sessions store only the beginning
-	program, label = spelling.Plain(program), spelling.Plain(unwrap(label))
-	programs := make(map[string]bool) // results for user agents, most of which many sessions share
-	isProgram := func(agent string) bool {
-		matches, known := programs[agent]
-		if !known {
-			matches = spelling.Contains(agent, program) || spelling.Contains(device.Name(agent), program) ||
-				spelling.Contains(shownName(agent), program)
-			programs[agent] = matches
-		}
-		return matches
-	}
+	isProgram, labelPart := programFilter(unwrap(program)), spelling.Plain(unwrap(label))
 	return func(d *session.Device) bool {
-		return (address == "" || isFrom(d.IP) || isFrom(d.FirstIP)) && spelling.Contains(d.Label, label) &&
-			(spelling.Contains(d.Label, program) || isProgram(d.UserAgent))
+		return (address == "" || isFrom(d.IP) || isFrom(d.FirstIP)) && (label == "" || hasPart(d.Label, labelPart)) &&
+			(program == "" || isProgram(d))
 	}, nil
 }
 
-// shownName returns what the console calls a device that has no label. See nameOf in its sessions-login.ts.
-func shownName(agent string) string {
-	name := cmp.Or(device.Name(agent), "Unknown device")
-	if browser, ok := strings.CutSuffix(name, "iOS"); ok {
-		return browser + cmp.Or(appleModel.FindString(agent), "iOS")
+// hasPart is spelling.Contains, but a filter of only spaces or invisible characters matches nothing.
+func hasPart(text, part string) bool { return part != "" && spelling.Contains(text, part) }
+
+// wellKnown are the browsers and systems that also occur in the user agents of others. Edge's has Chrome and Safari,
+// Android's has Linux, and axios has iOS. A word comes before the longer ones that begin with it.
+var wellKnown = []string{"safari", "chrome", "chromeos", "firefox", "edge", "opera", "android", "linux", "windows", "macos", "iphone", "ipad", "ios"}
+
+var asIOS = strings.NewReplacer("iPhone", "iOS", "iPad", "iOS")
+
+// programFilter returns a function that reports whether a device is the wanted one. A well-known name, which may be cut short,
+// must be a word of the device's name or label. Any other text may be a part of those, or of the user agent.
+func programFilter(wanted string) func(*session.Device) bool {
+	wanted = spelling.Plain(session.Client{UserAgent: wanted}.Trimmed().UserAgent) // sessions store only the beginning
+	known := slices.IndexFunc(wellKnown, func(name string) bool { return wanted != "" && strings.HasPrefix(name, wanted) })
+	isIn := func(text string) bool {
+		if known < 0 {
+			return hasPart(text, wanted)
+		}
+		return slices.ContainsFunc(strings.Fields(text), func(word string) bool {
+			return strings.EqualFold(word, wellKnown[known]) || strings.EqualFold(word, wanted)
+		})
 	}
-	return name
+	agents := make(map[string]bool) // results for user agents, most of which many sessions share
+	return func(d *session.Device) bool {
+		matches, seen := agents[d.UserAgent]
+		if !seen {
+			name := cmp.Or(device.Name(d.UserAgent), "Unknown device")
+			matches = isIn(name) || isIn(asIOS.Replace(name)) || known < 0 && isIn(d.UserAgent)
+			agents[d.UserAgent] = matches
+		}
+		return matches || isIn(d.Label)
+	}
 }
 
-var appleModel = regexp.MustCompile("iPhone|iPad")
-
 // addressFilter returns a function that reports whether an IP address is the wanted one, is in the wanted network, or
-// begins with the wanted text.
+// begins with the wanted numbers: 10.1 finds 10.1.0.7, but not 10.10.0.7.
 func addressFilter(wanted string) (func(ip string) bool, error) {
+	wanted = cmp.Or(strings.TrimSuffix(wanted, "."), wanted)
 	if network, err := netip.ParsePrefix(wanted); err == nil {
 		return func(ip string) bool {
 			address, err := netip.ParseAddr(ip)
@@ -309,5 +321,8 @@ func addressFilter(wanted string) (func(ip string) bool, error) {
 	if strings.Trim(wanted, "0123456789abcdef:.") != "" {
 		return nil, session.ErrInvalidRequest.With("the parameter address must be an IP address, a network such as 192.0.2.0/24, or the beginning of an address")
 	}
-	return func(ip string) bool { return strings.HasPrefix(ip, wanted) }, nil
+	return func(ip string) bool {
+		rest, begins := strings.CutPrefix(ip, wanted)
+		return begins && (strings.HasSuffix(wanted, ":") || strings.IndexAny(rest, ".:") == 0)
+	}, nil
 }

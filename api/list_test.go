@@ -30,6 +30,13 @@ func TestList_FiltersByDevice(t *testing.T) {
 		"?address=192.0.2.1":             {"ada"},
 		"?address=192.0.2.":              {"ada", "bob"},
 		"?address=192.0.2.8/29":          {"bob"},
+		"?address=192.0.2":               {"ada", "bob"},
+		"?address=192.0.2.1.":            {"ada"},
+		"?address=198.5":                 nil,
+		"?address=2001:db8":              {"eve"},
+		"?address=2001:db":               nil,
+		"?device=%E2%80%8B":              nil, // only an invisible character
+		"?label=+":                       nil,
 		"?address=2001:DB8:":             {"eve"},
 		"?address=2001:db8::":            {"eve"},
 		"?device=firefox+on+linux":       {"eve"},
@@ -61,6 +68,38 @@ func TestList_FiltersByDevice(t *testing.T) {
 	// A backend that does not know its user must not get the sessions of all users.
 	for _, query := range []string{"", "?user_id=", "?tenant_id=", "?device=firefox"} {
 		n.Do("GET", "/api/sessions/"+query, "", Bearer(n.Service)).WantCode(400, "invalid_request")
+	}
+}
+
+func TestList_DeviceIgnoresBorrowedNames(t *testing.T) {
+	n := NewNode(t, nil)
+	const blink = ") AppleWebKit/537.36 (KHTML, like Gecko) Chrome/150.0.0.0 Safari/537.36"
+	const webKit = " OS 17_6 like Mac OS X) AppleWebKit/605.1.15 (KHTML, like Gecko) "
+	for user, agent := range map[string]string{
+		"android": "Mozilla/5.0 (Linux; Android 14; Pixel 8" + blink,
+		"app":     "Mozilla/5.0 (iPhone; CPU iPhone" + webKit + "Mobile/15E148 Safari/604.1 AcmeShop/3.2",
+		"axios":   "axios/1.7.2",
+		"edge":    "Mozilla/5.0 (Windows NT 10.0; Win64; x64" + blink + " Edg/150.0.0.0",
+		"fire":    "Fire/2.0",
+		"ipad":    "Mozilla/5.0 (iPad; CPU" + webKit + "CriOS/150.0 Mobile/15E148 Safari/604.1",
+		"ledger":  "Ledger/1.0",
+		"mac":     "Mozilla/5.0 (Macintosh; Intel Mac OS X 10_15_7" + blink,
+		"opera":   "Mozilla/5.0 (X11; CrOS x86_64 14541.0.0" + blink + " OPR/120.0",
+	} {
+		n.Login(`{"user_id":"`+user+`"}`, "Holdfast-Client-User-Agent: "+agent)
+	}
+	for device, want := range map[string]string{
+		"Safari": "app", "saf": "app", `"safari",`: "app", "Chrome": "android ipad mac", "Edge": "edge", "Chrome OS": "opera",
+		"Linux": "", "Mac": "mac", "iOS": "app ipad", "Chrome on iPad": "ipad",
+		"acme": "app", "Pixel 8": "android", "axios/1.7": "axios", "Fire": "fire", "Edg/150": "edge",
+	} {
+		var got []string
+		for _, s := range n.Do("GET", "/api/sessions/?device="+url.QueryEscape(device), "", Bearer(n.Operator)).Want(200).Get("sessions").([]any) {
+			got = append(got, s.(map[string]any)["user_id"].(string))
+		}
+		if slices.Sort(got); strings.Join(got, " ") != want {
+			t.Errorf("%s finds %v, want %q", device, got, want)
+		}
 	}
 }
 

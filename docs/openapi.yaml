@@ -913,8 +913,8 @@ paths:
         - {name: email, in: query, schema: {type: string, minLength: 1}, description: "The session's whole `email`, ignoring the case of ASCII letters. Send `+` as `%2B`."}
         - {name: name, in: query, schema: {type: string, minLength: 1}, description: "The session's whole login `name`, ignoring the case of ASCII letters."}
         - {name: search, in: query, schema: {type: string, minLength: 1}, description: "A part of `user_id`, `email`, or `name`, ignoring case, accents, and spaces."}
-        - {name: address, in: query, schema: {type: string}, description: "An IP address, a network such as `192.0.2.0/24`, or the beginning of an address: of the session's last client, or of its first."}
-        - {name: device, in: query, schema: {type: string}, description: "A part of `device.name`, `device.user_agent`, `device.label`, or the name in the console, such as `Safari on iPhone`, ignoring case."}
+        - {name: address, in: query, schema: {type: string}, description: "An IP address, a network such as `192.0.2.0/24`, or the first whole numbers of an address, such as `192.0`: of the session's last client, or of its first."}
+        - {name: device, in: query, schema: {type: string}, description: "A common browser or system, such as `Safari` or `Linux`, or the beginning of one, must be a word of `device.name` or `device.label`. Any other text may be a part of those, or of `device.user_agent`. Ignores case."}
         - {name: label, in: query, schema: {type: string}, description: "A part of `device.label`, ignoring case."}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 200, default: 50}, description: "The page size."}
         - {name: cursor, in: query, schema: {type: string}, description: "The `next` field of the previous page."}
@@ -1023,8 +1023,8 @@ paths:
         - {name: email, in: query, schema: {type: string, minLength: 1}, description: "The session's whole `email`, ignoring the case of ASCII letters. Send `+` as `%2B`."}
         - {name: name, in: query, schema: {type: string, minLength: 1}, description: "The session's whole login `name`, ignoring the case of ASCII letters."}
         - {name: search, in: query, schema: {type: string, minLength: 1}, description: "A part of `user_id`, `email`, or `name`, ignoring case, accents, and spaces."}
-        - {name: address, in: query, schema: {type: string}, description: "An IP address, a network such as `192.0.2.0/24`, or the beginning of an address: of the session's last client, or of its first."}
-        - {name: device, in: query, schema: {type: string}, description: "A part of `device.name`, `device.user_agent`, `device.label`, or the name in the console, such as `Safari on iPhone`, ignoring case."}
+        - {name: address, in: query, schema: {type: string}, description: "An IP address, a network such as `192.0.2.0/24`, or the first whole numbers of an address, such as `192.0`: of the session's last client, or of its first."}
+        - {name: device, in: query, schema: {type: string}, description: "A common browser or system, such as `Safari` or `Linux`, or the beginning of one, must be a word of `device.name` or `device.label`. Any other text may be a part of those, or of `device.user_agent`. Ignores case."}
         - {name: label, in: query, schema: {type: string}, description: "A part of `device.label`, ignoring case."}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 200, default: 50}, description: "The page size."}
         - {name: cursor, in: query, schema: {type: string}, description: "The `next` field of the previous page."}
@@ -1932,6 +1932,7 @@ paths:
                 properties:
                   entries: {type: array, items: {$ref: "#/components/schemas/AuditEntry"}}
                   next: {type: string, description: "Pass it with the next request to get the next page."}
+                  keyed_tenants: {type: array, items: {type: string}, description: "The tenants on this page that have or had a tenant key. Present if the cluster has tenant keys."}
         default: {$ref: "#/components/responses/Problem"}
   /auth/check/:
     get:
@@ -3888,7 +3889,7 @@ components:
           properties:
             ip: {type: [string, "null"], description: "The most recent IP address."}
             user_agent: {type: [string, "null"], description: "The most recent user agent."}
-            name: {type: [string, "null"], description: "Derived from the user agent, for example `Firefox on Linux`."}
+            name: {type: [string, "null"], description: "Derived from the user agent, for example `Firefox on Linux` or `Safari on iPhone`."}
             first_ip: {type: [string, "null"], description: "The IP address at login."}
             label: {type: [string, "null"], description: "A name that the user gave this device."}
         act:

@@ -30,12 +30,15 @@ func Name(agent string) string {
 		return name
 	}
 	parsed := useragent.Parse(agent)
-	name := parsed.Name
+	name, system := parsed.Name, parsed.OS
+	if system == useragent.IOS {
+		system = parsed.Device // many people have both an iPhone and an iPad
+	}
 	switch {
-	case name != "" && parsed.OS != "":
-		name += " on " + parsed.OS
+	case name != "" && system != "":
+		name += " on " + system
 	case name == "":
-		name = parsed.OS
+		name = system
 	}
 	names.Add(agent, name)
 	return name

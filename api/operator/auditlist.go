@@ -1,8 +1,10 @@
 package operator
 
 import (
+	"cmp"
 	"encoding/json"
 	"net/http"
+	"slices"
 
 	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
@@ -10,8 +12,9 @@ import (
 
 // auditPage is the body of GET /api/audit/.
 type auditPage struct {
-	Entries []auditView `json:"entries"`
-	Next    string      `json:"next,omitempty"`
+	Entries      []auditView `json:"entries"`
+	Next         string      `json:"next,omitempty"`
+	KeyedTenants []string    `json:"keyed_tenants,omitzero"`
 }
 
 type auditView struct {
@@ -60,7 +63,7 @@ func (s *Server) ListAudit(c *request.Call) (err error) {
 		return err
 	}
 	c.Index = found.Index
-	response := auditPage{Entries: make([]auditView, len(found.Entries))}
+	response := auditPage{Entries: make([]auditView, len(found.Entries)), KeyedTenants: keyedTenants(c.KeyedTenants(), found.Entries)}
 	for i := range found.Entries {
 		response.Entries[i] = viewAudit(&found.Entries[i])
 	}
@@ -68,6 +71,25 @@ func (s *Server) ListAudit(c *request.Call) (err error) {
 		response.Next = found.Next.String()
 	}
 	return c.RespondJSON(http.StatusOK, response)
+}
+
+// keyedTenants returns the tenants of the entries that have or had a key, which tells the people with one user ID apart.
+// It returns nil in a cluster without tenant keys.
+func keyedTenants(keys session.KeyLimits, entries []session.AuditEntry) []string {
+	if !keys.Any() {
+		return nil
+	}
+	tenants := []string{}
+	for _, a := range entries {
+		var details struct {
+			TenantID string `json:"tenant_id"`
+		}
+		_ = json.Unmarshal(a.Details, &details) // many entries have no details
+		if tenant := cmp.Or(details.TenantID, a.TenantID); keys.Has(tenant) && !slices.Contains(tenants, tenant) {
+			tenants = append(tenants, tenant)
+		}
+	}
+	return tenants
 }
 
 func viewAudit(a *session.AuditEntry) auditView {
