@@ -219,7 +219,7 @@ inChromium('sessions on three real nodes', () => {
     await page.goBack()
     await page.waitForFunction(() => scrollY > 500) // the same place in the list
 
-    const [workbook] = await Promise.all([page.waitForEvent('download'), staff.press('Export')])
+    const [workbook] = await Promise.all([page.waitForEvent('download'), staff.press('Export all')])
     expect(workbook.suggestedFilename()).toMatch(/^sessions-alice-\d{4}-\d\d-\d\d\.xlsx$/)
     expect(await staff.exported()).toHaveLength(121)
     await staff.press('Select all')

@@ -2,6 +2,7 @@ import { strFromU8, unzipSync } from 'fflate'
 import { expect, test, vi } from 'vitest'
 import { fileName, toCSV, toWorkbook } from '../src/tables'
 import { describeDetails, joinFailures, matches, userOf, type AuditEntry } from '../src/pages/audit-entries'
+import { listAddress } from '../src/pages/sessions-search'
 
 const entry = (id: string, more: Partial<AuditEntry> = {}): AuditEntry => ({
   id, time: '2026-09-03T12:00:00Z', action: 'node.drain', target: 'n2', actor: { key: 'ops', role: 'operator', user_id: null }, details: { force: true }, failure: null, ip: '192.0.2.1', request_id: id, ...more,
@@ -12,7 +13,7 @@ test('a change that failed is one entry, and a refused attempt stays', () => {
   expect(joined.map(({ id, failure }) => [id, failure])).toEqual([['1', 'quorum_at_risk'], ['2', null], ['4', 'forbidden']])
 })
 
-test.each([['ops n2', true], ['DRAINED', true], ['force', true], ['node.drain', true], ['ops n3', false], ['\u00d3ps\u00a0n\u200b2', true]])('the filter %j', (filter, found) => {
+test.each([['ops n2', true], ['DRAINED', true], ['force', true], ['node.drain', true], ['ops n3', false], ['n', false], ['192.0.2', false], ['drain 192.0.2.1,', true], ['force: true', true], ['force: ops', false], ['\u00d3ps\u00a0n\u200b2', true]])('the filter %j', (filter, found) => {
   expect(matches(entry('1'), filter)).toBe(found)
 })
 
@@ -22,11 +23,13 @@ test.each([
   ['session.end', null, '', undefined],
   ['user.logout', { tenant_id: 'shop' }, 'tenant: shop', '/sessions?user=7&tenant=shop'],
   ['user.logout', { tenant_has_key: false }, 'only outside the tenants that have a key', '/sessions?user=7&tenant='],
+  ['session.impersonate', null, '', '/sessions?user=7&tenant='],
   ['user.logout', null, '', '/sessions?user=7'],
   ['webhook.create', { tenant_id: 'shop', enabled: false }, 'tenant: shop', undefined],
 ])('%s with %j names its person', (action, details, words, address) => {
   const made = entry('1', { action, target: '7', details })
-  expect([describeDetails(made), userOf(made)?.address]).toEqual([words, address])
+  const person = userOf(made)
+  expect([describeDetails(made), person && listAddress(person)]).toEqual([words, address])
 })
 
 test('ids stay texts in a workbook', async () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished, test, vi } from 'vitest'
 import { readHistory, type Session, type SessionEvent } from '../src/pages/sessions-api'
 import { describe as describeEvent, toLines } from '../src/pages/sessions-history'
-import { hasSecondFactor, legible, methodsText, nameOf, personName } from '../src/pages/sessions-login'
+import { hasSecondFactor, legible, methodsText, personName } from '../src/pages/sessions-login'
 import { bareID, findNearest, idOfToken, listAddress, parseSearch, searchAddress, selectionOf } from '../src/pages/sessions-search'
 
 const id = '0199f3a2-4c1b-7d2e-9b5d-ab8dfbbd4bed'
@@ -16,6 +16,7 @@ describe('the search field', () => {
     [id, { kind: 'session', id }],
     [` "${id.toUpperCase()}" `, { kind: 'session', id }],
     ['8f14e45f-ceea-467a-9a36-dedd4bea2543', { kind: 'q', id: '8f14e45f-ceea-467a-9a36-dedd4bea2543' }], // version 4: no session has it
+    [`${id}.`, { kind: 'session', id }],
     [`hfs_${id}.${secret}`, { kind: 'session', id }],
     [`Authorization: Session hfs_${id}.${secret}`, { kind: 'session', id }],
     [`hfs_${id}`, { kind: 'session', id }],
@@ -108,11 +109,6 @@ test.each([
   const auth: Session['auth'] = { issuer: null, subject: null, method: null, time: null, amr }
   expect(hasSecondFactor(auth)).toBe(second)
   expect(methodsText(auth)).toBe(text)
-})
-
-test('a phone and a tablet have different names', () => {
-  const on = (agent: string) => nameOf({ ip: null, first_ip: null, label: null, name: 'Safari on iOS', user_agent: agent })
-  expect([on('Mozilla/5.0 (iPhone; CPU iPhone OS 18_1 like Mac OS X)'), on('Mozilla/5.0 (iPad; CPU OS 17_6 like Mac OS X)'), on('Mozilla/5.0')]).toEqual(['Safari on iPhone', 'Safari on iPad', 'Safari on iOS'])
 })
 
 test('no id looks like that of another user', () => {

@@ -1,5 +1,7 @@
 // The entries of the audit trail, and what they say in words.
 import { call } from '../http'
+import { tenantOf } from './sessions-api'
+import type { Person } from './sessions-search'
 
 export interface AuditEntry {
   id: string
@@ -11,6 +13,8 @@ export interface AuditEntry {
   failure: string | null
   ip: string | null
   request_id: string | null
+  /** The tenants with keys, from the entry's page. Absent if the node hasn't said. */
+  keyed?: string[]
 }
 
 export interface Trail {
@@ -23,12 +27,13 @@ export interface Trail {
 /** The API lists the oldest entries first, so all pages are read to get the newest. This limits their number. */
 const maxPages = 20
 
-export async function readTrail(since: number, signal?: AbortSignal): Promise<Trail> {
+/** Reads all entries since a time, or those whose target or user is an ID. */
+export async function readTrail(since: number, target: string | undefined, signal?: AbortSignal): Promise<Trail> {
   const entries: AuditEntry[] = []
   let after: string | undefined = String(since * 1000) // ids are microseconds since 1970
   for (let page = 0; after && page < maxPages; page++) {
-    const answer: { entries: AuditEntry[]; next?: string } = await call('GET', '/api/audit/', { query: { after, limit: 1000 }, signal })
-    entries.push(...answer.entries)
+    const answer: { entries: AuditEntry[]; next?: string; keyed_tenants?: string[] } = await call('GET', '/api/audit/', { query: { target, after, limit: 1000 }, signal })
+    entries.push(...answer.entries.map((entry) => ({ ...entry, keyed: answer.keyed_tenants })))
     after = answer.next
   }
   return { entries: joinFailures(entries).reverse(), more: after !== undefined }
@@ -116,21 +121,32 @@ const targetsUser = (action: string): boolean => /^(user\..*|session\.(create|im
 export const sessionOf = ({ action, target }: AuditEntry): string | undefined =>
   action.startsWith('session.') && !targetsUser(action) ? textOf(target) : undefined
 
-/** The user that an entry is about, and the address of their page. An empty tenant means: outside the tenants that have a key. */
-export function userOf({ action, target, actor, details }: AuditEntry): { id: string; address: string } | undefined {
+/** The user that an entry is about, and its tenant. An empty tenant means: outside the tenants that have a key. */
+export function userOf({ action, target, actor, details }: AuditEntry): Person | undefined {
   const owner = textOf(details?.user_id)
-  const id = targetsUser(action) ? textOf(target) : owner
-  if (!id) return undefined
-  const outside = owner || details?.tenant_has_key === false ? '' : undefined
-  const tenant = textOf(details?.tenant_id) ?? textOf(actor.tenant_id) ?? outside
-  return { id, address: `/sessions?${new URLSearchParams({ user: id, ...(tenant !== undefined && { tenant }) })}` }
+  const user = targetsUser(action) ? textOf(target) : owner
+  if (!user) return undefined
+  const outside = owner || action === 'session.impersonate' || details?.tenant_has_key === false ? '' : undefined
+  return { user, tenant: textOf(details?.tenant_id) ?? textOf(actor.tenant_id) ?? outside }
 }
 
-/** Reports whether some text of an entry contains all words of the filter. */
+/** Reports whether an entry is about a person. One that names no tenant, such as a logout of the whole ID, is about everybody with the ID. */
+export function isAbout(entry: AuditEntry, person: Person): boolean {
+  const { user, tenant } = userOf(entry) ?? {}
+  if (user !== person.user) return false
+  if (person.tenant === undefined || tenant === undefined) return true
+  return person.tenant === tenant || person.tenant === tenantOf({ tenant_id: tenant, tenant_has_key: entry.keyed?.includes(tenant) })
+}
+
+/** Reports whether an entry has all words of the filter, as whole words: 4 doesn't find 44. A pair such as "user: 4" counts as one word. */
 export function matches(entry: AuditEntry, filter: string): boolean {
-  const text = simplify([entry.action, describeAction(entry.action), entry.target, actorOf(entry), entry.actor.key, entry.ip, entry.failure, describeDetails(entry)].join(' '))
-  return simplify(filter).split(/\s+/).every((word) => text.includes(word))
+  const { action, target, actor, ip, failure } = entry
+  const user = userOf(entry)?.user
+  const text = ' ' + simplify([
+    action, action.replace(/[._]/g, ' '), describeAction(action), target, actorOf(entry), actor.key, ip, failure, describeDetails(entry), user && `user: ${user}`,
+  ].join(' '))
+  return (simplify(filter).match(/\S+: \S+|\S+/g) ?? []).every((word) => text.includes(` ${word} `) || text.includes(` ${word}: `))
 }
 
-/** Removes case, accents and invisible characters. */
-const simplify = (text: string): string => text.normalize('NFKD').replace(/[\u0300-\u036f\p{Cf}]/gu, '').toLowerCase()
+/** Removes case, accents, invisible characters, and the punctuation after words. */
+const simplify = (text: string): string => text.normalize('NFKD').replace(/[\u0300-\u036f\p{Cf}]/gu, '').toLowerCase().replace(/[,;.]*(\s+|$)/g, ' ')

@@ -1,7 +1,7 @@
 // A list of sessions: how many there are, what to do with several of them, and a filter.
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { role } from '../api'
-import { usePages, usePoll } from '../poll'
+import { usePages, usePoll, type Pages } from '../poll'
 import { go, useKept } from '../router'
 import { saveTable, type Format } from '../tables'
 import { Button, MoreButton } from '../ui/button'
@@ -13,8 +13,8 @@ import { endedHere, findAlike, listSessions, profileOf, type Session, type Sessi
 import { askToEndAll, askToEndChosen } from './sessions-end'
 import { History } from './sessions-events'
 import { askToEndEveryone } from './sessions-everyone'
-import { deviceName, legible, personName, userName } from './sessions-login'
-import { listAddress, searchAddress, type Selection } from './sessions-search'
+import { deviceName, legible, personName, programOf, userName } from './sessions-login'
+import { auditAddress, listAddress, searchAddress, type Selection } from './sessions-search'
 import { Profiles, SessionTable } from './sessions-table'
 
 const orders = {
@@ -43,38 +43,45 @@ export function SessionList({ of, refreshed }: SessionListProps) {
   const [chosen, setChosen] = useKept<ReadonlySet<string>>('chosen', new Set())
   const [changes, setChanges] = useState(0)
   const { user, tenant, ...filter } = of
-  const sessions = (pages.data?.flatMap((page) => page.sessions) ?? []).filter(({ id }) => !endedHere.value.has(id)).sort(orders[order][1])
+  const isFiltered = Object.keys(filter).length > 0
+  const { rows, ended, outdated, renew } = useRows(pages, order, isFiltered)
+  const sessions = rows.filter(({ id }) => !ended.has(id))
   const selected = sessions.filter(({ id }) => chosen.has(id))
   // A search reads one page after the other until it finds a session. "Search further back" continues for as many as a list's page has.
   const [wanted, setWanted] = useState(1)
-  const searching = sessions.length < wanted && pages.more !== undefined
+  const searching = rows.length < wanted && pages.more !== undefined
   useEffect(() => {
     if (searching) pages.more?.()
   }, [searching, pages.data])
 
-  const refresh = () => {
+  const reload = () => {
     pages.refresh()
     refreshed?.()
     setChanges((n) => n + 1)
   }
+  const refresh = () => {
+    renew()
+    reload()
+  }
   // A search through the sessions of all users takes too long to be repeated after each change.
-  const changed = () => (user === undefined && pages.data?.at(-1)?.searched_to ? undefined : refresh())
+  const changed = () => (user === undefined && pages.data?.at(-1)?.searched_to ? undefined : reload())
   const choose = (id: string) => setChosen(new Set(chosen.has(id) ? [...chosen].filter((other) => other !== id) : [...chosen, id]))
   // Only live sessions have a name, and the heading should keep it after the last one has ended.
-  const known = useRef(sessions)
-  if (sessions.length > 0) known.current = sessions
+  const known = useRef(rows)
+  if (rows.length > 0) known.current = rows
   const profiles = [...known.current, profileOf(of)]
   const title = user === undefined ? legible(of.email ?? of.name ?? tenant ?? 'Newest logins') : personName(user, profiles)
-  const isLong = user === undefined || Object.keys(filter).length > 0 || sessions.length > shortList || pages.more !== undefined
+  const isLong = user === undefined || isFiltered || rows.length > shortList || pages.more !== undefined
   return (
     <>
-      <Freshness of={pages} />
+      <Freshness of={pages} note={outdated ? 'The list has changed. Press Refresh to see it.' : undefined} />
       <Section
         title={title}
+        note={user !== undefined && role.value === 'operator' && <a href={auditAddress({ user, tenant })}>Audit trail</a>}
         actions={
           <>
             <Button kind="quiet" onClick={refresh}>Refresh</Button>
-            {user !== undefined && sessions.length > 0 && <Button kind="warning" onClick={() => askToEndAll({ user, tenant }, profiles, changed)}>Log out everywhere</Button>}
+            {user !== undefined && rows.length > 0 && <Button kind="warning" onClick={() => askToEndAll({ user, tenant }, profiles, changed)}>Log out everywhere</Button>}
             {role.value === 'operator' && Object.keys(of).every((name) => name === 'tenant') && (
               <Button kind="warning" onClick={() => askToEndEveryone(tenant, refresh)}>Log everyone out</Button>
             )}
@@ -87,21 +94,42 @@ export function SessionList({ of, refreshed }: SessionListProps) {
           {(data) => (
             <>
               <div class="list-head">
-                <p role="status"><Extent of={data} shown={sessions.length} /></p>
-                {sessions.length > 0 && <Tools of={of} sessions={sessions} selected={selected} choose={setChosen} order={isLong ? order : undefined} setOrder={setOrder} changed={changed} />}
+                <p role="status"><Extent of={data} shown={liveIn(data).length} /></p>
+                {rows.length > 0 && <Tools of={of} sessions={sessions} selected={selected} choose={setChosen} order={isLong ? order : undefined} setOrder={setOrder} changed={changed} />}
               </div>
-              {sessions.length > 0 && <SessionTable caption={`Sessions of ${title}`} withUsers={user === undefined} sessions={sessions} chosen={chosen} choose={choose} changed={changed} />}
-              {data[0]?.item_namespaces ? <OwnedItems tenant={tenant} namespaces={data[0].item_namespaces} doubtful={data[0].doubtful_namespaces} /> : sessions.length === 0 && !pages.more && <Nothing of={of} />}
+              {rows.length > 0 && <SessionTable caption={`Sessions of ${title}`} withUsers={user === undefined} sessions={rows} ended={ended} chosen={chosen} choose={choose} changed={changed} />}
+              {data[0]?.item_namespaces ? <OwnedItems tenant={tenant} namespaces={data[0].item_namespaces} doubtful={data[0].doubtful_namespaces} /> : rows.length === 0 && !pages.more && <Nothing of={of} />}
               {pages.more && (data.at(-1)?.searched_to
-                ? <Button onClick={() => setWanted(searching ? 0 : sessions.length + pageLimit)}>{searching ? 'Stop the search' : 'Search further back'}</Button>
+                ? <Button onClick={() => setWanted(searching ? 0 : rows.length + pageLimit)}>{searching ? 'Stop the search' : 'Search further back'}</Button>
                 : <MoreButton onClick={pages.more}>Show older sessions</MoreButton>)}
             </>
           )}
         </Loaded>
       </Section>
-      {user !== undefined && <History of={{ user, tenant }} changes={changes} live={new Set(sessions.map(({ id }) => id))} />}
+      {user !== undefined && <History of={{ user, tenant }} changes={changes} live={new Set(liveIn(pages.data).map(({ id }) => id))} />}
     </>
   )
+}
+
+const sessionsIn = (pages: SessionPage[] = []) => pages.flatMap((page) => page.sessions)
+const liveIn = (pages?: SessionPage[]) => sessionsIn(pages).filter(({ id }) => !endedHere.value.has(id))
+
+/**
+ * Keeps the rows in their places when the list reloads, so that no other session's button moves under a finger. The rows are
+ * replaced only if the reader has asked for more of them or for `renew`, or if the old or the new list is empty.
+ */
+function useRows({ data, problem, more }: Pages<SessionPage>, order: Order, isFiltered: boolean) {
+  const { current: list } = useRef({ shown: [] as SessionPage[], data, problem, asked: false })
+  const loaded = new Map(sessionsIn(data).map((session) => [session.id, session]))
+  if (data && data !== list.data && (list.asked || data.length > list.shown.length || loaded.size === 0 || sessionsIn(list.shown).length === 0)) list.shown = data
+  if (data !== list.data || problem !== list.problem) Object.assign(list, { data, problem, asked: false }) // a retry may succeed much later
+
+  const rows = sessionsIn(list.shown).sort(orders[order][1]).map((session) => loaded.get(session.id) ?? session)
+  const missingHaveEnded = !more && !isFiltered // a live session can move to a later page, or stop matching
+  const ended = new Set(rows.map(({ id }) => id).filter((id) => endedHere.value.has(id) || (missingHaveEnded && !loaded.has(id))))
+  const [live, current] = [rows.filter(({ id }) => !ended.has(id)), liveIn(data)]
+  const outdated = live.length !== current.length || live.some(({ id }) => !loaded.has(id))
+  return { rows, ended, outdated, renew: () => (list.asked = true) }
 }
 
 interface ToolsProps {
@@ -116,18 +144,18 @@ interface ToolsProps {
   changed: () => void
 }
 
-/** What one can do with the sessions of a list. */
+/** What one can do with the sessions of a list. Ticking a row adds no button, because the rows would move. */
 function Tools({ of, sessions, selected, choose, order, setOrder, changed }: ToolsProps) {
-  const all = selected.length === sessions.length
+  const all = selected.length > 0 && selected.length === sessions.length
   return (
-    <div class="actions">
+    <div class="actions session-tools">
       {order && (
         <select aria-label="Order" value={order} onChange={(event) => setOrder(event.currentTarget.value as Order)}>
           {Object.entries(orders).map(([key, [name]]) => <option key={key} value={key}>{name}</option>)}
         </select>
       )}
       <Button onClick={() => choose(new Set(all ? [] : sessions.map(({ id }) => id)))}>{all ? 'Select none' : 'Select all'}</Button>
-      {selected.length > 0 && <Button kind="warning" onClick={() => askToEndChosen(selected, changed)}>End {plural(selected.length, 'session')}</Button>}
+      <Button kind="warning" aria-disabled={selected.length === 0} onClick={() => askToEndChosen(selected, changed)}>End {plural(selected.length, 'session')}</Button>
       <Export of={of} selected={all ? [] : selected} />
     </div>
   )
@@ -212,10 +240,14 @@ const maxExported = 10_000
 /** Saves the chosen sessions, or all of the list. */
 function Export({ of, selected }: { of: Selection; selected: Session[] }) {
   const [busy, run] = useAction()
-  const write = (format: Format) => run(async () => save(format, of, selected.length > 0 ? selected : await readAll(of)))
+  const write = (format: Format) => run(async () => {
+    const sessions = selected.length > 0 ? selected : await readAll(of)
+    await save(format, of, sessions)
+    return `Exported ${plural(sessions.length, 'session')}.`
+  })
   return (
     <>
-      <Button busy={busy} title="As a workbook (.xlsx)" onClick={() => write('xlsx')}>Export</Button>
+      <Button busy={busy} title="As a workbook (.xlsx)" onClick={() => write('xlsx')}>Export {selected.length > 0 ? plural(selected.length, 'session') : 'all'}</Button>
       <Button busy={busy} title="As CSV, for programs" onClick={() => write('csv')}>CSV</Button>
     </>
   )
@@ -236,6 +268,6 @@ async function readAll(of: Selection): Promise<Session[]> {
 const save = (format: Format, { user, tenant }: Selection, sessions: Session[]) => saveTable(format, `sessions-${[user, tenant].filter(Boolean).join('-') || 'newest'}`, [
   ['user', 'tenant', 'device', 'label', 'address', 'address at login', 'logged in', 'last used', 'ends', 'session', 'browser', 'name', 'email'],
   ...sessions.map(({ user_id, tenant_id, device, created_at, last_active_at, expires_at, id, name, email }) => [
-    user_id, tenant_id, device.name, device.label, device.ip, device.first_ip, created_at, last_active_at, expires_at, id, device.user_agent, name, email,
+    user_id, tenant_id, programOf(device), device.label, device.ip, device.first_ip, created_at, last_active_at, expires_at, id, device.user_agent, name, email,
   ]),
 ])

@@ -30,12 +30,11 @@ export function hasSecondFactor({ amr = [] }: Session['auth']): boolean {
   return amr.includes('mfa') || new Set(amr.flatMap((method) => methods[method]?.[1] ?? [])).size > 1
 }
 
-/**
- * What people call a device: their own label, or the browser and the system. A phone and a tablet of Apple have the same system.
- * The node's device filter knows the same names (shownName in api/list.go).
- */
-export const nameOf = ({ label, name, user_agent: agent }: Device): string =>
-  legible((label ?? name?.replace(/\biOS$/, /iPhone|iPad/.exec(agent ?? '')?.[0] ?? 'iOS') ?? 'Unknown device').trim())
+/** The node's name for a device's browser and system. Its device filter also finds "Unknown device". */
+export const programOf = ({ name }: Device): string => legible(name ?? 'Unknown device')
+
+/** What people call a device: their own label, or the browser and the system. */
+export const nameOf = (device: Device): string => (device.label ? legible(device.label.trim()) : programOf(device))
 
 export const deviceName = ({ device }: Session): string => nameOf(device)
 

@@ -41,13 +41,13 @@ export function parseSearch(text: string): Search | undefined {
   const found = idOfToken(id)
   if (found) return { kind: 'session', id: found }
   for (const [pattern, advice] of credentials) if (pattern.test(id)) return { kind: 'credential', advice }
-  const bare = id.replace(/^["'`]|["'`]$/g, '')
+  const bare = bareID(id)
   return sessionID.test(bare) ? { kind: 'session', id: bare.toLowerCase() } : { kind: 'q', id }
 }
 
-/** Removes what people copy together with an id: quotation marks, `mailto:`, or the name before an e-mail address. */
+/** Removes what people copy together with an id: quotation marks, the punctuation after it, `mailto:`, or the name before an e-mail address. */
 export const bareID = (text: string): string =>
-  (/<([^<>]+)>$/.exec(text)?.[1] ?? text).replace(/^mailto:|^["'`“„«]+|["'`”“»]+$/gi, '').trim()
+  (/<([^<>]+)>[,;.]*$/.exec(text)?.[1] ?? text).replace(/^mailto:|^["'`“„«]+|["'`”“»,;.]+$/gi, '').trim()
 
 /**
  * Returns the users whose ids begin most like a misspelled id. If an id shares less than half of the text, it belongs to somebody
@@ -83,3 +83,6 @@ export const selectionOf = (query: URLSearchParams): Selection =>
 /** The address of the page that lists these sessions. */
 export const listAddress = (selection: Selection): string =>
   `/sessions?${new URLSearchParams(withValues(selection))}`.replace(/\?$/, '')
+
+/** The address of a person's entries in the audit trail. */
+export const auditAddress = (person: Person): string => `/audit?${new URLSearchParams(withValues(person))}`

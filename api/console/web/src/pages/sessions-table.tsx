@@ -5,7 +5,7 @@ import { Table, type Column } from '../ui/table'
 import { Ago } from '../ui/time'
 import { isMarked, personOf, type Profile, type Session } from './sessions-api'
 import { askToEnd } from './sessions-end'
-import { chosenName, deviceName, hasSecondFactor, identity, legible, personName, tenantName, userName } from './sessions-login'
+import { chosenName, deviceName, hasSecondFactor, identity, legible, personName, programOf, tenantName, userName } from './sessions-login'
 import { listAddress, searchAddress, type Person } from './sessions-search'
 
 interface SessionTableProps {
@@ -13,6 +13,8 @@ interface SessionTableProps {
   /** Adds a column with the users. */
   withUsers: boolean
   sessions: Session[]
+  /** Ids of the sessions that have ended since they were listed. */
+  ended: ReadonlySet<string>
   /** Ids of the chosen sessions. */
   chosen: ReadonlySet<string>
   choose: (id: string) => void
@@ -20,14 +22,18 @@ interface SessionTableProps {
   changed: () => void
 }
 
-export function SessionTable({ caption, withUsers, sessions, chosen, choose, changed }: SessionTableProps) {
+export function SessionTable({ caption, withUsers, sessions, ended, chosen, choose, changed }: SessionTableProps) {
   const device: Column<Session> = {
     title: 'Device',
     kind: 'name',
     cell: (session) => (
       <>
-        <input type="checkbox" class="chosen" aria-label={`Choose ${deviceName(session)} of ${userName(session)}`} checked={chosen.has(session.id)} onChange={() => choose(session.id)} />
+        <input
+          type="checkbox" class="chosen" aria-label={`Choose ${deviceName(session)} of ${userName(session)}`}
+          disabled={ended.has(session.id)} checked={chosen.has(session.id) && !ended.has(session.id)} onChange={() => choose(session.id)}
+        />
         <a href={searchAddress({ kind: 'session', id: session.id })}>{deviceName(session)}</a>
+        {session.device.label && <span class="dim profile">{programOf(session.device)}</span>}
         <Flags of={session} />
       </>
     ),
@@ -44,13 +50,13 @@ export function SessionTable({ caption, withUsers, sessions, chosen, choose, cha
     { title: 'Logged in from', cell: ({ device: { first_ip, ip } }) => first_ip ?? ip ?? <span class="dim">unknown</span> },
     { title: 'Last used', cell: (session) => <LastUse of={session} /> },
     { title: 'Began', cell: ({ created_at }) => <Ago at={created_at} /> },
-    { title: 'Ends', cell: ({ expires_at }) => <Ago at={expires_at} /> },
+    { title: 'Ends', cell: ({ id, expires_at }) => (ended.has(id) ? '–' : <Ago at={expires_at} />) },
     {
       title: 'Actions',
       kind: 'actions',
-      cell: (session) => (
-        <Button kind="quiet" aria-label={`Log out ${userName(session)} on ${deviceName(session)}`} onClick={() => askToEnd(session, changed)}>Log out</Button>
-      ),
+      cell: (session) => (ended.has(session.id)
+        ? <Button kind="quiet" aria-disabled>Ended</Button>
+        : <Button kind="quiet" aria-label={`Log out ${userName(session)} on ${deviceName(session)}`} onClick={() => askToEnd(session, changed)}>Log out</Button>),
     },
   ]
   return (

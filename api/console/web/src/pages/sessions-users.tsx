@@ -106,7 +106,7 @@ export function Matches({ text }: { text: string }) {
   const typed = bareID(text) || text
   const isAddress = /^[^@\s]+@[^@\s]+\.[^@\s]+$/.test(typed)
   const isExact = ({ person, profiles }: Match) =>
-    [text, typed].includes(person.user) || profiles.some(({ email, name }) => lower(isAddress ? email : name) === lower(typed))
+    [text, typed].includes(person.user) || profiles.some(({ email, name }) => [text, typed].map(lower).includes(lower(isAddress ? email : name)))
   const users = [...byID.values()].flat().sort((a, b) => Number(isExact(b)) - Number(isExact(a)))
   const complete = pages.data !== undefined && !pages.more
 
@@ -145,7 +145,7 @@ export function Matches({ text }: { text: string }) {
                   </div>
                 )}
               </Loaded>
-              {/^(\d+\.){3}\d+$|^[\da-f]*:[\da-f:]+$/i.test(text) && <p><a href={listAddress({ address: text })}>Show the sessions from the address {text}</a></p>}
+              {/^(\d+\.){3}\d+$|^[\da-f]*:[\da-f:]+$/i.test(typed) && <p><a href={listAddress({ address: typed })}>Show the sessions from the address {typed}</a></p>}
             </div>
           )}
         </Loaded>

@@ -10,8 +10,9 @@ export interface ButtonProps extends Omit<ComponentProps<'button'>, 'class'> {
 }
 
 export function Button({ kind = 'plain', busy = false, type = 'button', onClick, children, ...rest }: ButtonProps) {
+  const off = busy || rest['aria-disabled'] === true // unlike a disabled button, it keeps the focus
   return (
-    <button {...rest} type={type} class={`button button-${kind}`} aria-busy={busy} aria-disabled={busy || undefined} onClick={busy ? undefined : onClick}>
+    <button {...rest} type={type} class={`button button-${kind}`} aria-busy={busy} aria-disabled={off || undefined} onClick={off ? undefined : onClick}>
       {children}
     </button>
   )

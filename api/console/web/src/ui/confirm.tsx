@@ -1,7 +1,7 @@
 // The confirmation dialog. It shows the effect of an action before somebody can start it.
 import { signal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { messageOf } from '../http'
 import { Button } from './button'
 import { notify } from './notes'
@@ -31,11 +31,25 @@ export function confirm(asked: Question): void {
   question.value = asked
 }
 
+/** Where the reader has last clicked or tapped. */
+let finger = { clientX: 0, clientY: 0 }
+
+/** Lifts a dialog whose action has appeared under the finger, where the second tap of a slow double tap would confirm it. */
+function avoidFinger(dialog: HTMLDialogElement): void {
+  const action = dialog.querySelector('footer > :last-child')?.getBoundingClientRect()
+  const { clientX: x, clientY: y } = finger
+  const reach = 32 // the second tap is a little off, and phones snap it to a nearby button
+  if (!action || x < action.left - reach || x > action.right + reach || y < action.top - reach || y > action.bottom + reach) return
+  const below = `${100 * (1 - (y - reach) / innerHeight)}dvh`
+  Object.assign(dialog.style, { marginBottom: below, maxHeight: `calc(100dvh - 1rem - ${below})` })
+}
+
 /** The place of the dialog; the shell has one. */
 export function ConfirmDialog() {
   const asked = question.value
   // After a step back, a question about "this session" would seem to be about another one.
   useEffect(() => addEventListener('popstate', () => (question.value = null)), [])
+  useEffect(() => addEventListener('click', (event) => (finger = event), { capture: true }), [])
   return asked && <Dialog key={asked.title} {...asked} />
 }
 
@@ -45,7 +59,7 @@ function Dialog({ title, text, action, danger = false, preview, act, done }: Que
   const [state, setState] = useState<'checking' | 'ready' | 'refused' | 'acting'>(preview ? 'checking' : 'ready')
   const [fault, setFault] = useState('')
 
-  useEffect(() => {
+  useLayoutEffect(() => {
     dialog.current?.showModal()
     let open = true
     preview?.().then(
@@ -64,6 +78,10 @@ function Dialog({ title, text, action, danger = false, preview, act, done }: Que
       open = false
     }
   }, [])
+
+  useLayoutEffect(() => {
+    if (dialog.current) avoidFinger(dialog.current)
+  }, [effect])
 
   const close = () => dialog.current?.close()
   const run = async ({ detail: clicks }: MouseEvent) => {

@@ -60,12 +60,12 @@ export function Messages() {
 }
 
 /** A quiet line while the data of a page are older than they should be. It keeps its place, so nothing jumps. */
-export function Freshness({ of: { data, problem, at = 0 } }: { of: Polled<unknown> }) {
+export function Freshness({ of: { data, problem, at = 0 }, note }: { of: Polled<unknown>; note?: string }) {
   return (
     <div class="freshness" role="status">
-      {data !== undefined && (problem || now.value - at > oldMS) && (
+      {data !== undefined && (problem || note || now.value - at > oldMS) && (
         <p>
-          <Mark level="warn" /> {problem ? `Not up to date: ${problem.message}` : 'May be out of date.'} {problem?.passing && 'Trying again.'}{' '}
+          <Mark level="warn" /> {problem ? `Not up to date: ${problem.message}` : note ?? 'May be out of date.'} {problem?.passing && 'Trying again.'}{' '}
           <span class="dim">Last data: <Ago at={at} />.</span>
         </p>
       )}
