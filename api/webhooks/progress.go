@@ -53,7 +53,7 @@ func (w *worker) load(ctx context.Context) error {
 			return err
 		}
 	}
-	return w.loadFailed(ctx)
+	return nil
 }
 
 // resume continues the queue that began with the given event.
@@ -77,6 +77,7 @@ func (w *worker) resume(ctx context.Context, waiting *waitingEvent) error {
 	q.events, q.last, q.more = []session.Event{*e}, id, true
 	w.queues[q.key] = q
 	if !w.hook.wants(e) { // an operator has changed the webhook
+		w.changed = true
 		return w.advance(ctx, q, waiting.Event)
 	}
 	q.attempts, q.since = waiting.Attempts, waiting.Since
@@ -153,7 +154,7 @@ type failures struct {
 	added    map[string]failedEvent
 	settled  map[string]bool // delivered after all
 	revision uint64          // of the list that was read last
-	retryAt  time.Time
+	retried  time.Time       // the list's RetryAt, if the waiting events were released for it
 }
 
 func (f *failures) add(e failedEvent) {
@@ -174,14 +175,7 @@ func (f *failures) settle(id string) {
 	f.settled[id] = true
 }
 
-func (f *failures) changed() bool { return len(f.added)+len(f.settled) > 0 }
-
-// loadFailed reads the dead-letter list without trying everything again.
-func (w *worker) loadFailed(ctx context.Context) error {
-	list, _, err := read[failedEvents](ctx, w.documents, failedPrefix+w.id, session.Consistency{})
-	w.failures = failures{retryAt: list.RetryAt}
-	return err
-}
+func (f *failures) changed() bool { return len(f.added)+len(f.settled) > 0 || !f.retried.IsZero() }
 
 // readFailed looks for events in the dead-letter list that an operator wants to be delivered.
 func (w *worker) readFailed(ctx context.Context) error {
@@ -194,8 +188,8 @@ func (w *worker) readFailed(ctx context.Context) error {
 		return err
 	}
 	w.failures.revision = d.Revision
-	if list.RetryAt.After(w.failures.retryAt) {
-		w.failures.retryAt = list.RetryAt
+	if !list.RetryAt.IsZero() && !list.RetryAt.Equal(w.failures.retried) {
+		w.failures.retried = list.RetryAt
 		w.health.notBefore = time.Time{}
 		w.releaseWaiting()
 	}
@@ -248,11 +242,14 @@ func (w *worker) saveFailed(ctx context.Context) (size int, err error) {
 		}
 		list.Events = kept
 		list.trim()
+		if list.RetryAt.Equal(w.failures.retried) {
+			list.RetryAt = time.Time{}
+		}
 		size = len(encode(list))
 		return nil
 	})
 	if err == nil {
-		w.failures.added, w.failures.settled = nil, nil
+		w.failures = failures{revision: w.failures.revision}
 	}
 	return size, err
 }

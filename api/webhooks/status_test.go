@@ -143,3 +143,30 @@ func TestUpdate_RestoredWebhookIgnoresLeftoverProgress(t *testing.T) {
 		equal(t, "ann", r.ids("ann"), []string{next})
 	})
 }
+
+func TestRedeliver_RetriesOnceEvenIfNoWorkerRuns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &receiver{}
+		r.broken.Store(true)
+		c := newCluster(t, map[string]*receiver{"shop": r})
+		n := c.node(true)
+		w := c.hook(n, "shop")
+		c.log.add(session.EventCreated, "ann")
+		sleep(time.Minute) // three attempts
+		for i, step := range []struct {
+			redeliver bool
+			requests  int
+		}{{false, 3}, {true, 4}, {false, 4}, {true, 5}} {
+			must.Get(n.Update(t.Context(), w.ID, Settings{Enabled: new(false)}))(t)
+			sleep(2 * time.Second)
+			if step.redeliver {
+				must.Get(n.Redeliver(t.Context(), w.ID, nil))(t)
+			}
+			must.Get(n.Update(t.Context(), w.ID, Settings{Enabled: new(true)}))(t)
+			sleep(3 * time.Second)
+			if got := len(r.all()); got != step.requests {
+				t.Fatalf("step %d: %d requests, want %d", i, got, step.requests)
+			}
+		}
+	})
+}
