@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 )
 
 const (
@@ -16,6 +18,8 @@ const (
 	// maxFreshnessWaiters bounds the requests that wait until a node has a new proof that it
 	// is up to date.
 	maxFreshnessWaiters = 1024
+	// minGap is the time between two proofs that a node reports as a gap.
+	minGap = 2 * time.Second
 
 	// A node asks for one proof at a time, so that many requests share it. If the leader takes
 	// distantLeader or longer, it is probably in another region. A request would then wait for
@@ -72,6 +76,8 @@ type freshness struct {
 	clockGap atomic.Int64
 	// freshSince is the time since which this node has been up to date.
 	freshSince atomic.Pointer[time.Time]
+	// endedGap is the last gap between two proofs, or the one before the first proof.
+	endedGap atomic.Pointer[clusterstatus.Gap]
 }
 
 // runFreshness keeps asking the leader whether this node is up to date, until the node
@@ -169,6 +175,23 @@ func (fr *freshness) noteFresh(response *provenFresh) {
 	if before == nil || response.sent.Sub(before.sent) > fr.cfg.MaxStaleness {
 		fr.freshSince.Store(&response.sent)
 	}
+	if before == nil {
+		fr.endedGap.Store(&clusterstatus.Gap{Until: response.clock})
+	} else if gap := response.sent.Sub(before.sent); gap >= fr.cfg.scaled(minGap) {
+		fr.endedGap.Store(&clusterstatus.Gap{From: response.clock - gap.Milliseconds(), Until: response.clock})
+	}
+}
+
+// lastGap returns the last time without a proof, which may still last. Unlike heartbeats, proofs need a majority, and
+// can't wait in the buffers of a frozen process.
+func (fr *freshness) lastGap() *clusterstatus.Gap {
+	switch f := fr.lastProof.Load(); {
+	case f == nil:
+		return &clusterstatus.Gap{}
+	case time.Since(f.sent) >= fr.cfg.scaled(minGap):
+		return &clusterstatus.Gap{From: f.clock}
+	}
+	return fr.endedGap.Load()
 }
 
 // lag returns how many entries of the leader's log this node has not applied. That's a lower

@@ -267,7 +267,8 @@ type Election struct {
 	// former one until the opening entry was applied. If Former is empty, it is the time
 	// between the last two entries by the log's clock, which includes the time in which
 	// nobody wrote. It is 0 for the first leader of a cluster. It is too short if a heartbeat
-	// from before a partition arrives after it, because that counts as contact.
+	// from before a partition or a freeze arrives after it, because that counts as
+	// contact. The members' gaps (clusterstatus.Gap) then show the whole pause.
 	Pause time.Duration
 }
 

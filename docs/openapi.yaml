@@ -2170,7 +2170,7 @@ paths:
                   events: {type: array, items: {$ref: "#/components/schemas/TimelineEvent"}}
                   complete_since: {type: string, format: date-time, description: "No event since then is missing."}
                   elections: {type: integer, minimum: 0, description: "Changes of the leader since `since`, also beyond `limit`."}
-                  longest_pause_ms: {type: integer, minimum: 0, description: The longest pause of writes at one of them.}
+                  longest_pause_ms: {type: integer, minimum: 0, description: The longest `pause_ms` since `since`.}
         default: {$ref: "#/components/responses/Problem"}
   /cluster/figures/:
     get:
@@ -3718,7 +3718,7 @@ components:
         level: {type: string, enum: [info, warn, fail], description: "`warn`: something failed, and the cluster kept working. `fail`: requests failed."}
         node: {type: string, description: "The node's ID."}
         text: {type: string, description: One or two sentences for people.}
-        pause_ms: {type: integer, minimum: 0, description: "How long no write was possible at a change of the leader. After a network partition, it can be far too short, because a delayed heartbeat counts as contact with the leader."}
+        pause_ms: {type: integer, minimum: 0, description: "How long no write was possible: at a change of the leader, or, with the kind `down`, while the leader or a majority stalled for two seconds or more. `node` is then the leader."}
         until: {type: string, format: date-time, description: When a node that was down came back.}
         count: {type: integer, minimum: 1, description: "How often the event has occurred. Repeated events are combined."}
         since: {type: string, format: date-time, description: When an event that has occurred several times occurred first.}
@@ -3779,6 +3779,7 @@ components:
               type: string
               enum: [ok, retrying, down, disabled, secret_unreadable]
               description: |
+                `ok`: no event is being retried. Only a `last_success_at` that is later than `last_failure_at` shows that the receiver works.
                 `retrying`: events of some users fail. `down`: the receiver as a whole fails, and all events wait.
                 `secret_unreadable`: the cluster has lost the key that encrypts the secret; the webhook needs a new one.
             waiting_users: {type: integer, minimum: 0, description: "Users whose events are waiting for a response or a retry. It isn't updated while the webhook is disabled or its secret is unreadable."}
@@ -3787,7 +3788,7 @@ components:
             oldest_waiting_at: {type: [string, "null"], format: date-time, description: Time of the oldest event that waits.}
             oldest_waiting_unknown: {type: boolean, description: "Present if the webhook is too far behind to tell whether events wait."}
             skips_events: {type: boolean, description: "Present after a restore or recovery: enabling the webhook discards its waiting and failed events."}
-            last_success_at: {type: [string, "null"], format: date-time, description: "When a delivery last succeeded."}
+            last_success_at: {type: [string, "null"], format: date-time, description: "When a delivery last succeeded. Tests don't count."}
             last_failure_at: {type: [string, "null"], format: date-time, description: "When a delivery last failed."}
             last_problem: {type: string, description: Reason of the last failure.}
     WebhookTest:

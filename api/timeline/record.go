@@ -47,6 +47,7 @@ func (r *record) observe(seen *Observation) {
 			r.Since = min(now, r.Events[0].At)
 		}
 	}
+	r.addStall(&seen.Status, now)
 	r.addAudited(seen.Audit, rejected)
 	slices.SortStableFunc(r.Events, func(a, b event) int { return cmp.Compare(a.last(), b.last()) })
 	r.removeOld(now)
@@ -120,7 +121,8 @@ func day(ms int64) int64 { return ms / (24 * time.Hour).Milliseconds() }
 // Elections of different nodes are of the same kind, but a planned one, a failure and a long pause are not.
 func (r *record) combineRepeated(last *event) {
 	alike := func(e *event) bool {
-		return e.Kind == last.Kind && e.level() == last.level() && (e.Node == last.Node || e.Kind == KindElection)
+		return e.Kind == last.Kind && e.level() == last.level() && e.stalled() == last.stalled() &&
+			(e.Node == last.Node || e.Kind == KindElection)
 	}
 	var repeats []int
 	for i := range r.Events {

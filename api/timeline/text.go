@@ -97,6 +97,10 @@ func (e *event) electionText() string {
 func (e *event) downText() string {
 	away := span(e.Until - e.At)
 	switch {
+	case e.stalled() && e.Count > 1:
+		return fmt.Sprintf("The leader or a majority of the voters stalled %d times. Writes paused for at most %s each time.", e.Count, span(e.PauseMS))
+	case e.stalled():
+		return fmt.Sprintf("The leader or a majority of the voters stalled. Writes paused for %s.", span(e.PauseMS))
 	case e.Count > 1:
 		return fmt.Sprintf("%s was down %d times.", e.Node, e.Count)
 	case e.Cause == causeStopped && e.Until == 0:

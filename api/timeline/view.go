@@ -20,7 +20,7 @@ type Page struct {
 	// CompleteSince is the time since which no event is missing. List returns 0 if the cluster records none yet.
 	CompleteSince  session.Time `json:"complete_since"`
 	Elections      int          `json:"elections"`        // changes of the leader, including those that are not listed because of the limit
-	LongestPauseMS int64        `json:"longest_pause_ms"` // the longest pause of writes at a change of the leader
+	LongestPauseMS int64        `json:"longest_pause_ms"` // the longest pause of writes
 }
 
 // View is an event for readers.
@@ -50,8 +50,8 @@ func (r *record) page(since int64, limit int) Page {
 		}
 		if e.Kind == KindElection || e.Kind == KindStart && e.PauseMS > 0 {
 			p.Elections += max(e.Count, 1)
-			p.LongestPauseMS = max(p.LongestPauseMS, e.PauseMS)
 		}
+		p.LongestPauseMS = max(p.LongestPauseMS, e.PauseMS)
 		if len(p.Events) < limit {
 			p.Events = append(p.Events, e.view())
 		}
@@ -68,7 +68,7 @@ func (e *event) view() View {
 	} else {
 		v.Until = session.Time(e.Until)
 	}
-	if e.Kind == KindElection || e.Kind == KindStart && e.PauseMS > 0 {
+	if e.Kind == KindElection || e.PauseMS > 0 {
 		v.PauseMS = &e.PauseMS
 	}
 	return v
@@ -91,6 +91,9 @@ func (e *event) level() Level {
 			return LevelFail
 		}
 	case KindDown:
+		if e.PauseMS >= longPauseMS {
+			return LevelFail
+		}
 		if e.Cause != causeStopped {
 			return LevelWarn
 		}
