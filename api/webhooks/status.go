@@ -33,6 +33,14 @@ type Status struct {
 // Stopped reports whether the webhook sends nothing until an operator acts.
 func (s *Status) Stopped() bool { return s.State == StateDisabled || s.State == StateNoSecret }
 
+// Untried reports whether no delivery has succeeded or failed yet. Tests don't count.
+func (s *Status) Untried() bool { return s.LastSuccess == nil && s.LastFailure == nil }
+
+// LastFailed reports whether no delivery has succeeded since the last one that failed. StateOK only means that none is being retried.
+func (s *Status) LastFailed() bool {
+	return s.LastFailure != nil && (s.LastSuccess == nil || *s.LastFailure > *s.LastSuccess) // the texts sort like the times
+}
+
 // status describes the deliveries of a webhook.
 func (e *Engine) status(ctx context.Context, id string, hook *record) (*Status, error) {
 	p, _, err := read[progress](ctx, e.cfg.Documents, progressPrefix+id, session.Consistency{})

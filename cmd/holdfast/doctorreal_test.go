@@ -47,7 +47,7 @@ func TestDiagnostics_ReadRealCluster(t *testing.T) {
 	// cluster does this once every member has announced the level that it supports, which takes a while on a busy machine.
 	wanted := []string{
 		"ok    nodes         all nodes of --addr are ready", "ok    leader  ", "ok    tolerance     survives the loss of 1 more node",
-		"ok    versions  ", "ok    state-hash", "ok    keys-file", "ok    clocks        the members' clocks differ by at most",
+		"ok    versions  ", "ok    state-hash", "ok    keys-file", "ok    clocks        the running members' clocks differ by at most",
 		"ok    cluster-key   all running nodes have the same cluster key",
 	}
 	for _, line := range wanted {

@@ -283,3 +283,34 @@ func TestWithSavedBackup_ReplacesOnlyMissingBackup(t *testing.T) {
 		}
 	}
 }
+
+func TestReport_PassesOnlyWhatItHasChecked(t *testing.T) {
+	for _, c := range []struct {
+		subject string
+		change  func(m []clusterstatus.Member)
+		want    string // the text of the passed check, or "" for none
+	}{
+		{"state-hash", func([]clusterstatus.Member) {}, "the states of all members agree"},
+		{"state-hash", func(m []clusterstatus.Member) { down(&m[2], "") }, "the states of n1, n2 agree; the others could not be compared"},
+		{"state-hash", func(m []clusterstatus.Member) { m[1].StateHash, m[2].StateHash = "8:bb", "7:cc" }, ""},
+		{"zones", func([]clusterstatus.Member) {}, "the loss of any one zone leaves a majority of the 3 voters"},
+		{"zones", func(m []clusterstatus.Member) { down(&m[2], "") }, ""},
+		{"zones", func(m []clusterstatus.Member) { m[2].Healthy = false }, ""},
+		{"zones", func(m []clusterstatus.Member) { m[2].Zone = "" }, ""},
+		{"clocks", func(m []clusterstatus.Member) { down(&m[2], "") }, "the running members' clocks differ by at most 0s"},
+		{"clocks", func(m []clusterstatus.Member) { down(&m[1], ""); down(&m[2], "") }, ""},
+		{"disk", func(m []clusterstatus.Member) { m[0].DiskSizeBytes, m[1].DiskSizeBytes, m[2].DiskSizeBytes = 0, 0, 0 }, ""},
+		{"flags", func(m []clusterstatus.Member) { m[2].Version = "v2" }, "running nodes of the same release have the same flags for sessions and logins"},
+	} {
+		s, got := healthy(), ""
+		c.change(s.Members)
+		for _, f := range Report(s, nil, now) {
+			if f.Subject == c.subject && f.Level == OK {
+				got = f.Text
+			}
+		}
+		if got != c.want {
+			t.Errorf("%s: %q, want %q", c.subject, got, c.want)
+		}
+	}
+}

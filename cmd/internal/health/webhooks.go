@@ -2,6 +2,8 @@ package health
 
 import (
 	"cmp"
+	"fmt"
+	"strings"
 
 	"github.com/holdfastdb/holdfast/api/webhooks"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
@@ -19,6 +21,10 @@ func webhooksFound(all []webhooks.Webhook) []Finding {
 		}
 		id, problem := output.Printable(w.ID), cmp.Or(w.Status.LastProblem, "unknown")
 		switch w.Status.State {
+		case webhooks.StateOK:
+			if w.Status.LastFailed() && w.Status.FailedEvents == 0 {
+				warn("run holdfast webhooks test "+id+"; this warning ends once the receiver accepts an event", "the last delivery of %s failed: %s", id, problem)
+			}
 		case webhooks.StateDown:
 			warn("repair the receiver, and run holdfast webhooks test "+id, "the receiver of %s is failing, and all its events are waiting: %s", id, problem)
 		case webhooks.StateRetrying:
@@ -40,7 +46,35 @@ func webhooksFound(all []webhooks.Webhook) []Finding {
 		}
 	}
 	if found == nil && len(all) > 0 {
-		found = append(found, Well("webhooks", "%d %s without a problem", len(all), output.Plural(len(all), "webhook")))
+		found = append(found, Well("webhooks", "%s", countWebhooks(all)))
 	}
 	return found
+}
+
+// countWebhooks describes webhooks that have no problem. Only a delivery shows that one works.
+func countWebhooks(all []webhooks.Webhook) string {
+	var working, untried, disabled int
+	for _, w := range all {
+		switch {
+		case w.Status == nil:
+		case w.Status.Stopped():
+			disabled++
+		case w.Status.Untried():
+			untried++
+		default:
+			working++
+		}
+	}
+	var texts []string
+	add := func(n int, one, several string) {
+		if n == 1 {
+			texts = append(texts, "1 webhook "+one)
+		} else if n > 1 {
+			texts = append(texts, fmt.Sprintf("%d webhooks %s", n, several))
+		}
+	}
+	add(working, "works", "work")
+	add(untried, "has sent no events yet", "have sent no events yet")
+	add(disabled, "is disabled", "are disabled")
+	return strings.Join(texts, ", ")
 }

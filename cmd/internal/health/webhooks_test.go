@@ -16,6 +16,8 @@ func TestWebhooksFound_ReportsFailingWebhooks(t *testing.T) {
 		"switched off": {webhooks.Webhook{Status: &webhooks.Status{State: webhooks.StateDisabled}}, nil},
 		"gone":         {webhooks.Webhook{DisabledReason: "410 Gone", Status: &webhooks.Status{State: webhooks.StateDisabled}}, []string{"410 Gone"}},
 		"down":         {webhooks.Webhook{Status: &webhooks.Status{State: webhooks.StateDown, LastProblem: "connection refused"}}, []string{"connection refused"}},
+		"rejected":     {webhooks.Webhook{Status: &webhooks.Status{State: webhooks.StateOK, LastFailure: new("2")}}, []string{"last delivery"}},
+		"recovered":    {webhooks.Webhook{Status: &webhooks.Status{State: webhooks.StateOK, LastFailure: new("2"), LastSuccess: new("3")}}, nil},
 		"no secret":    {webhooks.Webhook{Status: &webhooks.Status{State: webhooks.StateNoSecret}}, []string{"delivers nothing"}},
 		"full": {
 			webhooks.Webhook{Status: &webhooks.Status{State: webhooks.StateRetrying, WaitingUsers: webhooks.MaxWaiting}},

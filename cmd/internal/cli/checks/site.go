@@ -130,6 +130,8 @@ func (s site) capitals(ctx context.Context) health.Finding {
 		return v.failure()
 	case v.status/100 == 2:
 		return health.Failure("paths", "match paths without regard to case: "+replaceSample, "%s opens without a login", path)
+	case v.status >= http.StatusInternalServerError:
+		return health.Warning("paths", "start the application, and run this again", "%s responds with %d, so it may open without a login", path, v.status)
 	}
 	return health.Well("paths", "%s doesn't open without a login; whether it requires the same groups can't be seen without one", path)
 }

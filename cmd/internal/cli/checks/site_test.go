@@ -16,7 +16,7 @@ import (
 func faultyProxy(fault string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		path := r.URL.Path
-		if fault != "case" {
+		if !strings.HasPrefix(fault, "case") {
 			path = strings.ToLower(path)
 		}
 		forged := r.Header.Get("X-Auth-Request-Tenant") != "" || fault != "underscores" && r.Header.Get("X_Auth_Request_Tenant") != ""
@@ -38,6 +38,8 @@ func faultyProxy(fault string) http.HandlerFunc {
 			http.Redirect(w, r, "https://id.example/authorize?code_challenge=x", http.StatusSeeOther)
 		case path == "/auth/login", strings.HasPrefix(path, "/admin"):
 			http.Redirect(w, r, "/auth/login?rd=x", http.StatusFound)
+		case fault == "case, application down":
+			w.WriteHeader(http.StatusBadGateway)
 		case fault != "removes headers":
 			fmt.Fprint(w, r.Header)
 		}
@@ -55,6 +57,7 @@ func TestDoctorURL_FindsUnsafeProxies(t *testing.T) {
 		{"down", "/admin", []string{"fail site"}},
 		{"login", "/admin", []string{"fail login"}},
 		{"case", "/admin", []string{"fail paths"}},
+		{"case, application down", "/admin", []string{"warn paths"}},
 		{"encoded dots", "/admin", []string{"fail paths"}},
 		{"underscores", "/public", []string{"warn site", "fail headers"}},
 		{"X-Forwarded-User", "/public", []string{"warn site", "fail headers"}},
