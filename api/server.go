@@ -233,7 +233,7 @@ func (s *Server) admit(c *request.Call) error {
 // HandleAudited records it first. Calls that have only a session token are never audited.
 func (s *Server) handle(c *request.Call) error {
 	if c.Staff != nil && c.Staff.LastKnown && !c.Route.WhileStale {
-		return auth.ErrOutdated
+		return auth.ErrStaffOutdated
 	}
 	entry, err := s.operator.AuditEntry(c)
 	if err != nil {

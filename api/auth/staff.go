@@ -1,6 +1,14 @@
 package auth
 
-import "crypto/sha256"
+import (
+	"crypto/sha256"
+
+	"github.com/holdfastdb/holdfast/session"
+)
+
+// ErrStaffOutdated is ErrOutdated for people at the console, who run no command.
+var ErrStaffOutdated = session.ErrStaleNode.With("This node has lost contact with the cluster, so it can't tell whether your key was revoked. " +
+	"Try the console of another node, or wait until the cluster is back.")
 
 // Staff is a person who is logged in to the console.
 type Staff struct {

@@ -47,7 +47,14 @@ type loginPage struct {
 // failedLogin is the reason why a login failed, as the login page shows it.
 type failedLogin = sso.Failure
 
-var errNoRights = &failedLogin{Status: http.StatusForbidden, Problem: "Your key or group no longer has access.", Remedy: "Ask the cluster's operators."}
+var (
+	errNoRights = &failedLogin{Status: http.StatusForbidden, Problem: "Your key or group no longer has access.", Remedy: "Ask the cluster's operators."}
+	errOutage   = &failedLogin{
+		Status:  http.StatusServiceUnavailable,
+		Problem: "This node has lost contact with the other nodes, so it can't tell whether your key was revoked.",
+		Remedy:  "Try the console of another node, or wait until the cluster is back. Operator keys that this node already knew still work.",
+	}
+)
 
 // showPage responds with the login page.
 func (s *Server) showPage(w http.ResponseWriter, r *http.Request, status int, page loginPage) {
@@ -79,7 +86,7 @@ func (s *Server) showFailure(w http.ResponseWriter, r *http.Request, err error) 
 // link must not log in by itself, because chat programs open links to show a preview.
 func (s *Server) showLogin(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
-	_, staff, ok := s.identify(r)
+	l, staff, ok := s.identify(r)
 	page := loginPage{Code: query.Get("code")}
 	switch {
 	case page.Code != "": // the page has nothing but a button
@@ -95,6 +102,13 @@ func (s *Server) showLogin(w http.ResponseWriter, r *http.Request) {
 		page.Notice = fmt.Sprintf("You are logged out. You may still be logged in at %s, so the next login in this browser might not ask for a password. On a shared computer, log out there too.", s.company.host())
 	case query.Has("ended"):
 		page.Notice = "You are logged out."
+	case l == nil: // the remaining cases say why a login no longer works
+	case s.hasEnded(l):
+		page.Notice = "Your login has ended."
+	case s.awaitsCluster(l):
+		page.Failure = errOutage
+	default:
+		page.Failure = errNoRights
 	}
 	s.showPage(w, r, http.StatusOK, page)
 }
@@ -148,10 +162,12 @@ func (s *Server) findKey(text string) (auth.Key, error) {
 		return key, &failedLogin{Status: http.StatusBadRequest, Problem: "The key is missing.", Remedy: "Paste an operator key (hfo_…) or a support key (hfp_…)."}
 	case !ok && strings.HasPrefix(text, "hfs_"):
 		return key, &failedLogin{Status: http.StatusUnauthorized, Problem: "This is a session token, not a key.", Remedy: "Log in with your own key, then search for the token on the Sessions page."}
+	case !ok && s.cfg.Keys.Revoked(text):
+		return key, &failedLogin{Status: http.StatusUnauthorized, Problem: "This key was revoked.", Remedy: "Ask the cluster's operators for a new one."}
 	case !ok && s.cfg.Keys.Outdated():
-		return key, &failedLogin{Status: http.StatusServiceUnavailable, Problem: "This node has lost contact with the other nodes, so it can't tell whether your key was revoked.", Remedy: "Ask another node, or use an operator key that this node already knew."}
+		return key, errOutage
 	case !ok:
-		return key, &failedLogin{Status: http.StatusUnauthorized, Problem: "This node does not know the key.", Remedy: "Check that you have copied all of it, and that holdfast keys list shows it."}
+		return key, &failedLogin{Status: http.StatusUnauthorized, Problem: "This node does not know the key.", Remedy: "Check that you have copied all of it. If you have, ask the cluster's operators whether they removed it."}
 	case !opensConsole(key):
 		return key, &failedLogin{Status: http.StatusForbidden, Problem: "This is a backend's key, which can't open the console.", Remedy: "Create a key for a person: holdfast keys create --role support, or --role operator."}
 	}

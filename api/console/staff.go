@@ -58,8 +58,7 @@ func earliest(a, b time.Time) time.Time {
 // staff returns what a login permits now. It returns false if the login has ended, or if its key or group has lost its
 // rights.
 func (s *Server) staff(l *login) (auth.Staff, bool) {
-	// Only someone with a stolen cluster key can make a login begin in the future. Renewals would let it outlast a rotation.
-	if now := s.cfg.Now(); !now.Before(l.expiresAt()) || l.Begun > now.Add(idleLife).UnixMilli() || s.ended.has(l) {
+	if s.hasEnded(l) {
 		return auth.Staff{}, false
 	}
 	if l.Key == "" {
@@ -71,6 +70,18 @@ func (s *Server) staff(l *login) (auth.Staff, bool) {
 	}
 	key, lastKnown, ok := s.cfg.Keys.WithState(l.Key, l.KeySum)
 	return auth.Staff{Role: key.Role, Key: l.Key, LastKnown: lastKnown}, ok
+}
+
+// hasEnded reports whether a login has expired, or was logged out.
+func (s *Server) hasEnded(l *login) bool {
+	now := s.cfg.Now()
+	// Only someone with a stolen cluster key can make a login begin in the future. Renewals would let it outlast a rotation.
+	return !now.Before(l.expiresAt()) || l.Begun > now.Add(idleLife).UnixMilli() || s.ended.has(l)
+}
+
+// awaitsCluster reports whether a login that identify has rejected may be valid again once this node has contact with the others.
+func (s *Server) awaitsCluster(l *login) bool {
+	return l != nil && l.Key != "" && s.cfg.Keys != nil && s.cfg.Keys.Outdated() && !s.hasEnded(l)
 }
 
 // identify returns the login in the request's cookie and who it belongs to, or false if there is no valid one.
@@ -157,8 +168,8 @@ var errLoggedOut = session.ErrSessionInvalid.With("Log in to the console again: 
 // serveAPI passes a request on to the API.
 func (s *Server) serveAPI(w http.ResponseWriter, r *http.Request) {
 	l, staff, ok := s.identify(r)
-	if !ok && l != nil && l.Key != "" && s.cfg.Keys != nil && s.cfg.Keys.Outdated() {
-		problem(w, http.StatusServiceUnavailable, auth.ErrOutdated)
+	if !ok && s.awaitsCluster(l) {
+		problem(w, http.StatusServiceUnavailable, auth.ErrStaffOutdated)
 		return
 	}
 	if !ok {
@@ -188,7 +199,7 @@ func (s *Server) recheck(l login, began auth.Staff) error {
 	case !ok:
 		return errLoggedOut
 	case now.LastKnown && !began.LastKnown:
-		return auth.ErrOutdated
+		return auth.ErrStaffOutdated
 	}
 	return nil
 }
@@ -224,7 +235,12 @@ func (s *Server) showStaff(w http.ResponseWriter, r *http.Request) {
 		Version string  `json:"version"`
 		Cluster string  `json:"cluster"`
 	}{Node: s.cfg.NodeID}
-	if l, staff, ok := s.identify(r); ok {
+	l, staff, ok := s.identify(r)
+	if !ok && s.awaitsCluster(l) {
+		problem(w, http.StatusServiceUnavailable, auth.ErrStaffOutdated)
+		return
+	}
+	if ok {
 		s.renew(w, l)
 		response.Version, response.Cluster = s.cfg.Version, fmt.Sprintf("%016x", s.cfg.Cluster())
 		response.Staff = &person{nameOf(staff), staff.Role, l.expiresAt().UTC(), l.endsAt().UTC()}

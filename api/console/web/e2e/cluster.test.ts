@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Page } from 'playwright-core'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import type { Node } from '../../../../client/js/testing/cluster'
 import { arrive, ask, cluster, firefox, first, inChromium, logIn, useNodes } from './nodes'
 import type { Staff } from './staff'
@@ -107,7 +107,7 @@ inChromium('on three real nodes', () => {
     await staff.routeForNow('**/cluster/**', () => {}) // no response, and no error
     await page.clock.fastForward('03:00:00') // the laptop sleeps
     await heading.getByText('No response from this node. Last response: 3 h ago.').waitFor()
-    expect(await heading.innerText()).not.toContain('Healthy')
+    expect(await page.getByRole('main').innerText()).not.toMatch(/Healthy|checks passed/)
     await page.unroute('**/cluster/**')
     await heading.getByText('Healthy.').waitFor()
     await staff.leave()
@@ -176,6 +176,42 @@ inChromium('on three real nodes', () => {
     await staff.leave()
   })
 
+  test('the timeline has the whole pause after a majority was frozen, even if no election follows', async () => {
+    const leader = await cluster.leader()
+    const [follower, awake] = cluster.nodes.filter((node) => node !== leader) as [Node, Node]
+    const staff = await arrive('/timeline', { at: awake })
+    const { token } = await logIn('ada', firefox)
+    // Otherwise, chance decides whether the leader stays.
+    const changeVotes = (verb: string, ...flags: string[]) => [follower, awake].forEach(({ id }) =>
+      cluster.run(['cluster', verb, id, ...flags], { HOLDFAST_ADDR: leader.address, HOLDFAST_KEY: cluster.operator }))
+    changeVotes('demote', '--force')
+    onTestFinished(() => changeVotes('promote'))
+    await whileWriting(awake, token, async () => {
+      await Promise.all([leader.freeze(), follower.freeze()])
+      await pause(12_000)
+      await Promise.all([leader.thaw(), follower.thaw()])
+    })
+    const event = staff.page.getByRole('listitem').filter({ hasText: /stalled\. Writes paused for [1-5]\d s\./ })
+    await event.getByRole('img', { name: 'Failure' }).waitFor()
+    await staff.page.getByText(/The longest write pause was [1-5]\d s\.$/).waitFor()
+    await staff.inspect()
+    expect(staff.sent.filter((request) => /\/cluster\/timeline\/(?!\S*limit=1000)/.test(request))).toEqual([]) // or its filters would miss events
+    await staff.leave()
+  })
+
+  test('the actions of a node keep their places while it fails', async () => {
+    const staff = await arrive('/')
+    const { page } = staff
+    const other = cluster.nodes[2] as Node
+    await staff.press(`Actions for ${other.id}`)
+    const remove = page.getByRole('button', { name: `Remove ${other.id}` })
+    const before = await remove.boundingBox()
+    await other.kill()
+    await page.getByText('Down', { exact: true }).waitFor()
+    expect(await remove.boundingBox()).toEqual(before)
+    await staff.leave(/status of 503/)
+  })
+
   test('the cluster has lost its majority: the console opens, says so, and goes on', async () => {
     const [survivor, ...others] = cluster.nodes as [Node, Node, Node]
     const before = await arrive('/', { at: survivor })
@@ -184,6 +220,9 @@ inChromium('on three real nodes', () => {
     await before.sees('No leader. Writes fail; 2 of 3 voters are down: n2, n3.')
     const staff = await arrive('/', { at: survivor })
     await staff.sees('No leader. Writes fail; 2 of 3 voters are down: n2, n3.')
+    await row(staff.page, survivor.id, 'Voter Unknown') // it has nobody to compare its data with
+    await staff.page.getByText(/checks? passed/).click()
+    expect(await staff.page.getByRole('main').innerText()).not.toMatch(/states of|clocks differ/)
     await staff.inspect()
     await staff.open('/timeline')
     await staff.page.getByText("This node can't find a leader, so writes through it fail.").waitFor()
@@ -244,6 +283,8 @@ inChromium('on three real nodes', () => {
     const dialog = staff.page.getByRole('dialog')
     await staff.page.getByRole('row', { name: /^leaked operator .*keys file of n1, n2, n3/ }).waitFor()
     await staff.inspect()
+    const places = () => staff.page.getByRole('row').evaluateAll((rows) => rows.map((each) => each.getBoundingClientRect().top + scrollY))
+    const before = await places()
     await staff.press('Revoke leaked')
     const revoke = dialog.getByRole('button', { name: 'Revoke the key' })
     await staff.page.route('**/cluster/keys/*/', (route) => route.fulfill({ status: 503, contentType: 'application/problem+json', body: '{"code":"outcome_unknown","detail":"The key is revoked, but n3 may accept it."}' }), { times: 1 })
@@ -254,7 +295,8 @@ inChromium('on three real nodes', () => {
     await staff.page.getByText(/--keys-file \S+ --name leaked$/).waitFor() // the files still have it
     const statuses = cluster.nodes.map(async ({ address }) => (await fetch(`${address}/cluster/status/`, { headers: { Authorization: `Bearer ${key}` } })).status)
     expect(await Promise.all(statuses)).toEqual([401, 401, 401])
-    await staff.page.getByRole('row', { name: /^leaked / }).waitFor({ state: 'detached' })
+    await staff.page.getByRole('row', { name: /^leaked .* Revoked$/ }).waitFor()
+    expect(await places()).toEqual(before)
 
     await staff.press('Revoke operator')
     await revoke.click()

@@ -63,4 +63,42 @@ inChromium('on three real nodes', () => {
     await staff.sees('Log in')
     await staff.leave()
   })
+
+  const keys = (...line: string[]): string => cluster.run(['keys', ...line], { HOLDFAST_ADDR: first.address, HOLDFAST_KEY: cluster.operator }).trim()
+
+  // These tests are the last ones: once the cluster has created a key, nodes without a majority reject all keys.
+  test('the login page says that a key was revoked', async () => {
+    const key = keys('create', '--role', 'operator', '--name', 'carol')
+    const staff = await arrive('/', { key })
+    keys('revoke', 'carol')
+    await staff.sees('Log in')
+    await staff.page.getByRole('alert').getByText('Your key or group no longer has access.').waitFor()
+    await staff.loginWith(key)
+    await staff.page.getByRole('alert').getByText('This key was revoked.').waitFor()
+    await staff.loginWith(cluster.operator)
+    await staff.sees(/Healthy/)
+    await staff.leave(/status of 401/)
+  })
+
+  test('staff wait through an outage, and then go on without another login', async () => {
+    const support = await arrive('/sessions', { key: keys('create', '--role', 'support', '--name', 'dave') })
+    const operator = await arrive('/')
+    const requests = operator.page.getByRole('link', { name: /^Requests/ })
+    await requests.getByText(/^\d/).waitFor()
+    const others = cluster.nodes.filter((node) => node !== first)
+    await Promise.all(others.map((node) => node.kill()))
+    await requests.getByText('–').waitFor()
+    await operator.page.getByRole('link', { name: 'Last backup Unknown No response from n2, n3.' }).waitFor()
+    await operator.page.getByRole('link', { name: 'Sessions', exact: true }).click()
+    await support.page.reload()
+    for (const { page } of [support, operator]) {
+      await page.getByRole('alert').getByText(/lost contact .* Try the console of another node, or wait/).first().waitFor()
+      expect(await page.getByRole('main').innerText()).not.toContain('HOLDFAST_KEY')
+    }
+    await support.page.getByRole('link', { name: 'Log in with another key' }).waitFor()
+    await support.inspect()
+    others.forEach((node) => node.start())
+    await support.page.getByRole('searchbox').waitFor()
+    await Promise.all([support, operator].map((staff) => staff.leave(/status of 503/)))
+  })
 })

@@ -37,13 +37,24 @@ inChromium('on three real nodes', () => {
     await staff.leave()
   })
 
+  test('the page says nothing about the backups of a node that is down', async () => {
+    const staff = await arrive('/')
+    const nodes = [{ node: 'n1' }, { node: 'n2', error: 'does not respond' }]
+    await staff.page.route('**/cluster/archives/', (route) => route.fulfill({ json: { archives: [], nodes } }))
+    await staff.open('/backups')
+    await staff.page.getByText('No node that responds writes backups.').waitFor()
+    await staff.leave()
+  })
+
   test('a damaged backup is a warning, and no download, until a newer one exists', async () => {
-    const archive = await saveOn('n3')
+    const older = await saveOn('n3')
+    let archive = older
+    await expect.poll(async () => (archive = await saveOn('n3')).at > older.at, { interval: 1_000 }).toBe(true)
     truncateSync(archive.file, 100)
     const staff = await arrive('/backups')
     const { page } = staff
     await staff.open(archive.page)
-    await page.getByText('This backup can’t be restored.').waitFor()
+    await page.getByText('This backup can’t be restored. Its file is damaged. Choose another backup, and check the disk of n3.').waitFor()
     expect(await page.getByText(/snapshot restore|Download this/).count()).toBe(0)
     await page.getByRole('link', { name: 'All backups' }).click()
     const newest = page.getByRole('region', { name: 'Newest backup' })
@@ -51,6 +62,11 @@ inChromium('on three real nodes', () => {
     expect(await page.getByRole('row', { name: /damaged/ }).count()).toBe(1)
     expect(await page.locator(`a[download][href*="${archive.name}"]`).count()).toBe(0)
     await staff.inspect()
+    await staff.open('/')
+    const { archives } = await ask<Archives>(first, '/cluster/archives/')
+    const usable = archives.find(({ damaged }) => !damaged) as Archive
+    await page.getByRole('link', { name: /^Last backup/ }).locator(`time[datetime^="${usable.at.slice(0, -1)}"]`).waitFor()
+    await staff.open('/backups')
     // Names have the time in seconds, and a backup of the same second isn't newer.
     await expect.poll(async () => (await saveOn('n1')).at > archive.at).toBe(true)
     await newest.getByText('The newest backup is on n1.').waitFor()

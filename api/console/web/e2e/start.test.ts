@@ -29,4 +29,27 @@ inChromium('a development cluster', () => {
     await kill.waitFor() // it works again once all nodes are back
     await staff.leave()
   })
+
+  test('the page says how to replace a revoked dev-service, and speaks only for nodes that responded', async ({ onTestFinished }) => {
+    const { link, stop } = await startCluster()
+    onTestFinished(stop)
+    const browser = await launch()
+    onTestFinished(() => browser.close())
+    const staff = await Staff.arrive(browser, link.origin)
+    await staff.page.goto(link.href)
+    await staff.press('Open the console')
+    await staff.page.getByRole('link', { name: 'Keys' }).click()
+    await staff.press('Revoke dev-service')
+    await staff.press('Revoke the key')
+    await staff.told('dev-service is revoked.')
+    await staff.open('/start')
+    await staff.press('Log ada in')
+    await staff.told(/dev-service, was revoked\. To get a new one, stop the cluster, delete \S+service\.key, and start it again\.$/)
+
+    const nodes = [401, 401, 503].map((session, i) => ({ id: `n${i + 1}`, up: true, leads: i === 0, session }))
+    await staff.page.route('**/dev/session', (route) => route.fulfill({ json: { user: 'ada', session_id: 'id', nodes } }))
+    await staff.told('ada is logged out on n1 and n2.')
+    await staff.page.getByRole('listitem').filter({ hasText: 'n3' }).getByText('Can’t tell yet').waitFor()
+    await staff.leave(/status of 409/)
+  })
 })

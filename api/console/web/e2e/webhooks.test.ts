@@ -6,6 +6,7 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import type { Webhook } from '../src/pages/webhooks-api'
 import { arrive, ask, cluster, firefox, first, inChromium, logIn, useNodes } from './nodes'
 
 const holdfast = (...line: string[]): string => cluster.run(line, { HOLDFAST_ADDR: first.address, HOLDFAST_KEY: cluster.operator })
@@ -47,13 +48,87 @@ inChromium('a webhook', () => {
     await staff.page.getByRole('dialog').getByRole('button', { name: 'Rotate the secret' }).click()
     await staff.page.getByText('whsec_').waitFor()
     await staff.inspect()
-    await staff.press('Send all again')
+    await staff.press('Retry waiting events')
     await staff.told(/^Waiting events are being retried now\.$/)
     status = 204
     holdfast('webhooks', 'redeliver', id)
     await expect.poll(() => received.filter((body) => body.includes('erin')).length).toBe(1)
     await staff.page.getByText('Works', { exact: true }).waitFor()
     await staff.leave()
+  })
+
+  test('works only once its last delivery has succeeded, on its page, in the list, on Cluster, and in the commands', async () => {
+    let status = 500
+    const id = await addWebhook((response) => response.writeHead(status).end())
+    const staff = await arrive(`/webhooks/${id}`)
+    const { page } = staff
+    const says = async (own: string, finding: string, state: string) => {
+      for (const path of ['/webhooks', `/webhooks/${id}`]) {
+        await staff.open(path)
+        await page.getByText(own).waitFor()
+        expect(await page.getByRole('main').getByRole('img', { name: 'OK' }).count()).toBe(own === 'Works' ? 1 : 0)
+      }
+      await staff.open('/')
+      await page.getByText(finding).waitFor({ state: 'attached' })
+      expect(holdfast('webhooks', 'list')).toContain(` ${state} `)
+    }
+    await staff.press('Send a test')
+    await staff.told('The test failed.')
+    await says('No events sent yet', '1 webhook has sent no events yet.', 'no events yet')
+
+    await logIn('frank', firefox)
+    await expect.poll(() => holdfast('webhooks', 'list')).toContain('retrying')
+    holdfast('webhooks', 'update', id, '--events', 'session.revoked') // so the event no longer waits
+    await says('The last delivery failed.', `The last delivery of ${id} failed`, 'last delivery failed')
+
+    status = 204
+    holdfast('sessions', 'revoke-user', 'frank')
+    await says('Works', '1 webhook works.', 'ok')
+    await staff.leave()
+  })
+
+  test('retries at once if it is asked to before its deliveries have resumed', async () => {
+    let attempts = 0
+    const id = await addWebhook((response) => response.writeHead(++attempts === 1 ? 500 : 204, { 'Retry-After': '3600' }).end())
+    const staff = await arrive(`/webhooks/${id}`)
+    await logIn('grace', firefox)
+    await staff.page.getByText('Events of 1 user are failing').waitFor()
+    await staff.press('Disable')
+    await staff.told('Disabled.')
+    await staff.page.getByRole('button', { name: 'Enable', disabled: false }).waitFor()
+    await staff.open(`/webhooks/${id}`)
+    holdfast('webhooks', 'update', id, '--enable')
+    expect(holdfast('webhooks', 'redeliver', id)).toContain('being retried now')
+    await staff.page.getByText('Works', { exact: true }).waitFor()
+    await staff.leave()
+  })
+
+  test('lists given-up events with their tenants, and leads on once it is deleted', async () => {
+    const id = await addWebhook((response) => response.end())
+    const staff = await arrive('/webhooks')
+    const { page } = staff
+    // An event is given up after 24 hours, so this test supplies the outcome.
+    const at = new Date().toISOString()
+    const problem = 'the receiver responded with status 500'
+    const events = ['acme', 'globex'].map((tenant, i) => (
+      { event_id: `${i}-0`, type: 'session.created', user_id: '4', tenant_id: tenant, failed_at: at, attempts: 17, problem, redelivery_requested: false }
+    ))
+    const webhook = await ask<Webhook>(first, `/cluster/webhooks/${id}/`)
+    await staff.routeForNow(`**/cluster/webhooks/${id}/failed/`, (route) => route.fulfill({ json: { events } }))
+    const status = { ...webhook.status, failed_events: 2, last_failure_at: at, last_problem: problem }
+    await page.route(`**/cluster/webhooks/${id}/`, (route) => route.fulfill({ json: { ...webhook, status } }))
+    await staff.open(`/webhooks/${id}`)
+    await page.getByText('The last delivery failed. Gave up on 2 events.').waitFor()
+    await page.getByRole('row', { name: / 4 .*globex / }).waitFor()
+    await page.getByRole('button', { name: 'Resend given-up events' }).waitFor()
+    await staff.inspect()
+
+    await page.route(`**/cluster/webhooks/${id}/`, (route) => route.continue({ url: `${staff.home}/cluster/webhooks/wh_0/` }))
+    await page.getByRole('alert').getByText('No webhook has this ID.').waitFor()
+    expect(await page.getByRole('main').getByRole('button').count()).toBe(0)
+    await page.getByRole('link', { name: 'All webhooks' }).click()
+    await staff.sees('Webhooks')
+    await staff.leave(/status of 404/)
   })
 
   test('gives its receiver 15 seconds in a test', async () => {
@@ -80,7 +155,7 @@ inChromium('a webhook', () => {
       await logIn('erin', firefox)
       return oldest.textContent()
     }, { interval: 1_000 }).not.toBe('None')
-    expect(await staff.page.getByRole('button', { name: 'Send all again' }).count()).toBe(0)
+    expect(await staff.page.getByRole('button', { name: /^Retry/ }).count()).toBe(0)
     await staff.press('Enable')
     await staff.told('The webhook continues where it stopped.')
     await expect.poll(() => oldest.textContent()).toBe('None')

@@ -44,7 +44,7 @@ export interface Member {
   healthy: boolean
   started?: string
   detail?: string
-  archive?: { at?: string; bytes: number; failures: number; failing: boolean; running: boolean; schedule_seconds: number }
+  archive?: { at?: string; bytes: number; damaged?: boolean; failures: number; failing: boolean; running: boolean; schedule_seconds: number }
 }
 
 export interface ClusterStatus {
@@ -101,8 +101,9 @@ export interface Timeline {
   longest_pause_ms: number
 }
 
+/** The limit is more than the cluster keeps, so the page's filters see every event. */
 export const getTimeline = (since: Date, signal?: AbortSignal) =>
-  call<Timeline>('GET', '/cluster/timeline/', { query: { since: since.toISOString() }, signal })
+  call<Timeline>('GET', '/cluster/timeline/', { query: { since: since.toISOString(), limit: 1000 }, signal })
 
 /** Figures of one moment. Rates are per second over the whole cluster; null is unknown. */
 export interface Point {

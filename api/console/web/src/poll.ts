@@ -18,10 +18,10 @@ export interface Polled<Data> {
 export const oldMS = 5 * 60_000
 
 /**
- * The time until the next request, or 0 for none. Data that are loaded once are only requested again after a problem that
- * may pass.
+ * The time until the next request, or 0 for none. After a problem that may pass, data that are loaded once or rarely are
+ * requested again soon.
  */
-export const pauseMS = (everyMS: number, problem?: Problem): number => everyMS || (problem?.passing ? 3_000 : 0)
+export const pauseMS = (everyMS: number, problem?: Problem): number => (problem?.passing && (everyMS === 0 || everyMS > 10_000) ? 3_000 : everyMS)
 
 /**
  * Loads at once, then every everyMS milliseconds after the last response, and when a hidden page is shown again. If deps

@@ -29,7 +29,9 @@ export function Shell() {
     return (
       <div class="shell">
         <header class="side"><Brand href="/" /></header>
-        <main class="content">{login.problem && <Trouble problem={login.problem} retry={login.refresh} />}</main>
+        <main class="content">
+          {login.problem && <Page title="Console unavailable" actions={<a href="/login">Log in with another key</a>}><Trouble problem={login.problem} retry={login.refresh} /></Page>}
+        </main>
       </div>
     )
   }

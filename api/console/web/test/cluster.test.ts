@@ -36,9 +36,9 @@ test('nodes with the same problem need one remedy, and failures come first', () 
 })
 
 test('a few entries on their way are no lag', () => {
-  expect(describeLag({ lag: 12, lag_ms: 48 })).toBe('Up to date')
-  expect(describeLag({ lag: 400, lag_ms: 20 })).toBe('400 entries behind')
-  expect(describeLag({ lag: 1840, lag_ms: 7360 })).toBe('1,840 entries behind, 7.4 s')
+  expect(describeLag(member({ lag: 12, lag_ms: 48 }))).toBe('Up to date')
+  expect(describeLag(member({ lag: 400, lag_ms: 20 }))).toBe('400 entries behind')
+  expect(describeLag(member({ lag: 1840, lag_ms: 7360 }))).toBe('1,840 entries behind, 7.4 s')
 })
 
 test('the vote of a member, and why it has none', () => {
@@ -53,7 +53,7 @@ test('when a member last proved that it is up to date', () => {
 })
 
 test('only actions that the cluster can accept are offered', () => {
-  const names = (of: Partial<Member>) => offers(member(of), 'n1').map(({ action }) => action)
+  const names = (of: Partial<Member>) => offers(member(of), 'n1').filter(({ possible }) => possible).map(({ action }) => action)
   expect(names({})).toEqual(['transfer-leadership', 'demote', 'drain', 'remove'])
   expect(names({ id: 'n1', state: 'leader' })).toEqual(['demote', 'drain', 'remove'])
   expect(names({ state: 'down' })).toEqual(['remove'])

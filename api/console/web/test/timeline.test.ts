@@ -8,8 +8,9 @@ const noon = Date.UTC(2026, 8, 3, 12)
 
 test('the summary names the longest pause', () => {
   const answer = { events: [], complete_since: '', elections: 0, longest_pause_ms: 0 }
-  expect(summarize(answer)).toBe('No elections. Writes never paused.')
-  expect(summarize({ ...answer, elections: 1, longest_pause_ms: 612 })).toBe('1 election. Writes paused for 0.6 s.')
+  expect(summarize(answer)).toBe('No elections or write pauses were recorded.')
+  expect(summarize({ ...answer, longest_pause_ms: 23_000 })).toBe('No elections. The longest write pause was 23 s.')
+  expect(summarize({ ...answer, elections: 1, longest_pause_ms: 612 })).toBe('1 election. The longest write pause was 0.6 s.')
   expect(summarize({ ...answer, elections: 3, longest_pause_ms: 4 })).toBe('3 elections. The longest write pause was 4 ms.')
 })
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { FailedEvent, Webhook } from '../src/pages/webhooks-api'
-import { canResend, canResendAny, describeProblem, describeRedelivery, describeSwitch } from '../src/pages/webhooks-state'
+import { canResend, describeProblem, describeRedelivery, describeSwitch, nameRedelivery } from '../src/pages/webhooks-state'
 
 const webhook = (state: Webhook['status']['state'], more = {}) => ({ status: { state, failing_users: 0, failed_events: 0, ...more } }) as Webhook
 const kept = { type: 'session.created', redelivery_requested: false } as FailedEvent
@@ -13,13 +13,14 @@ test.each([
   ['secret_unreadable', false, false, 'Sends nothing, because its secret is lost: rotate it.'],
 ] as const)('a webhook that is %s offers and reports only what it can send', (state, givenUp, waiting, text) => {
   expect(canResend(webhook(state), kept)).toBe(givenUp)
-  expect(canResendAny(webhook(state), [kept])).toBe(givenUp)
-  expect(canResendAny(webhook(state), [])).toBe(waiting)
+  const both = nameRedelivery(webhook(state), [kept]) ?? ''
+  expect([both.includes('given-up'), both.includes('waiting')]).toEqual([givenUp, waiting])
+  expect(nameRedelivery(webhook(state), [])).toBe(waiting ? 'Retry waiting events' : undefined)
   expect(describeRedelivery(webhook(state), 0)).toBe(text)
 })
 
 test('an event that is no longer kept, or already queued, is not offered', () => {
-  expect(canResendAny(webhook('ok'), [{ ...kept, type: undefined }, { ...kept, redelivery_requested: true }])).toBe(false)
+  expect(nameRedelivery(webhook('ok'), [{ ...kept, type: undefined }, { ...kept, redelivery_requested: true }])).toBeUndefined()
   expect(describeRedelivery(webhook('ok'), 2)).toBe('Queued 2 given-up events.')
 })
 

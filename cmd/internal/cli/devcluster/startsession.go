@@ -41,10 +41,19 @@ func (s *startSession) create(w http.ResponseWriter, r *http.Request) {
 		Session struct {
 			ID string `json:"id"`
 		} `json:"session"`
+		Detail string `json:"detail"` // of a rejection
 	}
 	status, err := askAsBrowser(r, http.MethodPost, loopback(s.cluster.flags.Port), "/api/sessions/create/", "Bearer "+key, `{"user_id":"`+startUser+`"}`, &created)
-	if err != nil || status != http.StatusCreated {
-		problem(w, http.StatusServiceUnavailable, fmt.Sprintf("%s is not logged in (status %d, %v). Try again in a second.", startUser, status, err))
+	switch {
+	case err != nil:
+		problem(w, http.StatusServiceUnavailable, fmt.Sprintf("The login failed: %v. Try again in a second.", err))
+		return
+	case status == http.StatusUnauthorized: // passed on, that status would lead to the console's login page
+		problem(w, http.StatusConflict, fmt.Sprintf("This page's key, dev-service, was revoked. To get a new one, stop the cluster, delete %s, and start it again.",
+			s.cluster.files.key(auth.RoleService)))
+		return
+	case status != http.StatusCreated:
+		problem(w, http.StatusServiceUnavailable, "The login failed. "+created.Detail)
 		return
 	}
 	s.mu.Lock()

@@ -1,6 +1,7 @@
 // One archive: what it contains, and how to download and restore it.
 import { useEffect, useRef } from 'preact/hooks'
 import { getStatus } from '../api'
+import { sentence } from '../http'
 import { usePoll } from '../poll'
 import { Mark } from '../ui/badge'
 import { formatBytes, formatCount, formatMoment } from '../ui/format'
@@ -34,7 +35,7 @@ export function ArchivePage({ node, name }: { node: string; name: string }) {
       >
         <p><code>{dir ? archivePath(dir, name) : name}</code></p>
         <Section title="Contents">
-          {contents.data ? <Counts of={contents.data} /> : contents.problem ? <Trouble problem={contents.problem} retry={contents.refresh} /> : <p role="status"><progress aria-label="Reading" /> Reading the backup…</p>}
+          {contents.data ? <Counts of={contents.data} node={node} /> : contents.problem ? <Trouble problem={contents.problem} retry={contents.refresh} /> : <p role="status"><progress aria-label="Reading" /> Reading the backup…</p>}
         </Section>
         {/* Only for a verified file: an address that somebody has sent must not lead to commands for another one. */}
         {contents.data?.whole && (
@@ -56,8 +57,13 @@ export function ArchivePage({ node, name }: { node: string; name: string }) {
   )
 }
 
-function Counts({ of: found }: { of: Contents }) {
-  if (!found.whole) return <Callout level="fail"><strong>This backup can’t be restored.</strong> {found.fault}</Callout>
+/** Replaces a fault that names the place of the damage, which the node has logged. */
+const explain = (fault: string, node: string): string => fault.includes('the backup is damaged')
+  ? `Its file is damaged. Choose another backup, and check the disk of ${node}.`
+  : sentence(fault.replace(/^backup: /, ''))
+
+function Counts({ of: found, node }: { of: Contents; node: string }) {
+  if (!found.whole) return <Callout level="fail"><strong>This backup can’t be restored.</strong> {explain(found.fault ?? '', node)}</Callout>
   if (found.encrypted) return <p class="note"><Mark level="ok" /> Encrypted, and unchanged since it was written. Only a private key shows what it contains.</p>
   const counts: [string, number][] = [['Sessions', found.sessions], ['Users', found.users], ['Items', found.items], ['Events', found.events], ['Audit entries', found.audit_entries]]
   return (

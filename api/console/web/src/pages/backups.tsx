@@ -161,7 +161,7 @@ function Nodes({ of: nodes }: { of: ArchiveNode[] }) {
             cell: (node) => {
               const trouble = troubleOf(node)
               if (trouble) return <span><Mark level="warn" /> {trouble}</span>
-              return node.running ? <Badge tone="accent">writing</Badge> : node.dir ? 'ready' : <span class="dim">–</span>
+              return node.running ? <Badge tone="accent">writing</Badge> : node.dir ? 'idle' : <span class="dim">–</span>
             },
           },
         ]}
@@ -194,7 +194,7 @@ const Download = () => <a href="/cluster/snapshot/" download>Download a new, une
 function NoDirectory({ of: data }: { of: Archives }) {
   const missing = silent(data)
   return (
-    <Empty title="No node writes backups.">
+    <Empty title={missing.length > 0 ? 'No node that responds writes backups.' : 'No node writes backups.'}>
       {missing.length > 0 && <p><Mark level="warn" /> No response from {missing.join(', ')}, which may have some.</p>}
       <p>If all nodes are lost, so are all sessions, and everyone must log in again. Start at least one node, preferably two, with these flags:</p>
       <Commands>--snapshot-dir /var/backups/holdfast --snapshot-schedule 1h</Commands>

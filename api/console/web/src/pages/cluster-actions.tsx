@@ -13,36 +13,44 @@ interface Offer {
   text: string
   result: string
   danger?: boolean
+  /** The action makes sense for the member now. */
+  possible: boolean
 }
 
-/** Lists the actions that make sense for a member. */
+/** Lists all actions, so that those of an open menu keep their places when the member changes. */
 export function offers({ id, voter, role, state }: Member, leader: string): Offer[] {
   const up = state !== 'down'
-  const all: (Offer | false)[] = [
-    voter && up && id !== leader && {
+  return [
+    {
+      possible: voter && up && id !== leader,
       action: 'transfer-leadership', name: `Make ${id} the leader`, result: `${id} is the leader.`,
       text: leader ? `${leader} transfers leadership to ${id}. Writes pause for a moment; no request fails.` : `${id} becomes the leader.`,
     },
-    !voter && role === 'voter' && up && {
+    {
+      possible: !voter && role === 'voter' && up,
       action: 'promote', name: `Promote ${id}`, result: `${id} is a voter.`, text: `${id} becomes a voter and counts toward the majority.`,
     },
-    voter && up && {
+    {
+      possible: voter && up,
       action: 'demote', name: `Demote ${id}`, result: `${id} is a non-voter.`, text: `${id} loses its vote. It still receives all data and serves reads.`,
     },
-    up && {
+    {
+      possible: up,
       action: 'drain', name: `Drain ${id}`, result: `${id} is draining.`, danger: true,
       text: `${id} finishes its requests, and its process stops. It stays a member: start it again to bring it back.`,
     },
-    { action: 'remove', name: `Remove ${id}`, result: `${id} was removed.`, danger: true, text: `${id} leaves the cluster permanently${up ? ', and its process stops' : ''}.` },
+    {
+      possible: true,
+      action: 'remove', name: `Remove ${id}`, result: `${id} was removed.`, danger: true, text: `${id} leaves the cluster permanently${up ? ', and its process stops' : ''}.`,
+    },
   ]
-  return all.filter((offer) => offer !== false)
 }
 
 export function MemberActions({ member, status, refresh }: { member: Member; status: ClusterStatus; refresh: () => void }) {
   return (
     <Menu label={`Actions for ${member.id}`} face={<MoreIcon />}>
       {offers(member, status.leader).map((offer) => (
-        <button key={offer.action} type="button" class={offer.danger ? 'fault' : undefined} onClick={() => ask(offer, member.id, refresh)}>{offer.name}</button>
+        <button key={offer.action} type="button" disabled={!offer.possible} class={offer.danger ? 'fault' : undefined} onClick={() => ask(offer, member.id, refresh)}>{offer.name}</button>
       ))}
     </Menu>
   )

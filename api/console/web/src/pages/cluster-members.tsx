@@ -69,8 +69,9 @@ export function describeVote({ voter, role, demoted }: Pick<Member, 'voter' | 'r
 }
 
 /** Says how far a member is behind. The few entries that are always on their way do not count. */
-export function describeLag({ lag, lag_ms }: Pick<Member, 'lag' | 'lag_ms'>): string {
-  if (lag < 100 && lag_ms < 1_000) return 'Up to date'
+export function describeLag({ lag, lag_ms, healthy, last_contact_ms: contact }: Member): string {
+  // The lag is measured against the members that respond. Only a leader knows whether those have everything.
+  if (lag < 100 && lag_ms < 1_000) return healthy || (contact >= 0 && contact < 1_000) ? 'Up to date' : 'Unknown'
   return `${plural(lag, 'entry', 'entries')} behind${lag_ms >= 1_000 ? `, ${formatDuration(lag_ms)}` : ''}`
 }
 

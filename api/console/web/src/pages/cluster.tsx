@@ -31,7 +31,7 @@ export function Cluster() {
         <Loaded from={status}>{(data) => <Members status={data} refresh={() => { status.refresh(); findings.refresh() }} />}</Loaded>
       </Section>
       <Recent />
-      {findings.data && <Passed findings={findings.data.findings} />}
+      {findings.data && !isOutdated.value && <Passed findings={findings.data.findings} />}
     </Page>
   )
 }

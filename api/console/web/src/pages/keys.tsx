@@ -1,5 +1,5 @@
 // Keys: who can use the cluster, and how to revoke a key on all nodes.
-import { useState } from 'preact/hooks'
+import { useRef, useState } from 'preact/hooks'
 import { Problem } from '../http'
 import { usePoll } from '../poll'
 import { Button } from '../ui/button'
@@ -17,27 +17,29 @@ const pollMS = 10_000
 
 export function Keys() {
   const keys = usePoll(listKeys, pollMS)
-  const [leftInFiles, setLeftInFiles] = useState<Key[]>([])
+  const [revoked, setRevoked] = useState<Key[]>([])
+  const isInFiles = ({ nodes }: Key) => Boolean(nodes?.length)
+  const leftInFiles = revoked.filter(isInFiles)
   const ask = (key: Key, list: Key[]) => {
-    const inFiles = list.filter(({ sha256, nodes }) => sha256 === key.sha256 && nodes?.length)
-    askToRevoke(key, inFiles, () => setLeftInFiles((others) => [...others, ...inFiles]), keys.refresh)
+    const same = list.filter(({ sha256 }) => sha256 === key.sha256)
+    askToRevoke(key, same.filter(isInFiles), () => setRevoked((others) => [...others, ...same]), keys.refresh)
   }
   return (
     <Page title="Keys" lead="The keys of backends, operators, support staff, and Redis clients, and when each was last used.">
       <Freshness of={keys} />
+      <Loaded from={keys}>
+        {({ keys: list, missing_nodes: missing = [] }) => (
+          <>
+            {missing.length > 0 && <Callout level="warn">Keys that only the keys file of {missing.join(' or ')} has are missing here, because it does not respond.</Callout>}
+            <KeyTable of={list} revoked={revoked} ask={(key) => ask(key, list)} />
+          </>
+        )}
+      </Loaded>
       {leftInFiles.length > 0 && (
         <Section title="Revoked, but still in keys files">
           {leftInFiles.map((key) => <FilesToClean key={rowKey(key)} of={key} />)}
         </Section>
       )}
-      <Loaded from={keys}>
-        {({ keys: list, missing_nodes: missing = [] }) => (
-          <>
-            {missing.length > 0 && <Callout level="warn">Keys that only the keys file of {missing.join(' or ')} has are missing here, because it does not respond.</Callout>}
-            {list.length === 0 ? <Empty title="There are no keys." /> : <KeyTable of={list} ask={(key) => ask(key, list)} />}
-          </>
-        )}
-      </Loaded>
       <Section title="Create a key">
         <p>Run this as root on a node, or anywhere with an operator key. The command prints the new key once.</p>
         <Commands>{'holdfast keys create --role service --name shop'}</Commands>
@@ -49,10 +51,19 @@ export function Keys() {
 /** Two files can have one key under different names. */
 const rowKey = ({ sha256, name }: Key) => `${sha256} ${name}`
 
-function KeyTable({ of: keys, ask }: { of: Key[]; ask: (key: Key) => void }) {
+/** Rows keep their places while the page is open, so no other key's button moves under a finger. New keys come last. */
+function KeyTable({ of: keys, revoked, ask }: { of: Key[]; revoked: Key[]; ask: (key: Key) => void }) {
+  const rows = useRef(new Map<string, Key>()).current
+  for (const key of keys) rows.set(rowKey(key), key)
+  if (rows.size === 0) return <Empty title="There are no keys." />
+  const action = (key: Key) => {
+    if (revoked.some(({ sha256 }) => sha256 === key.sha256)) return <Button kind="quiet" disabled>Revoked</Button>
+    if (!keys.includes(key)) return <Button kind="quiet" disabled>Unlisted</Button> // someone else has revoked it, or its node is down
+    return <Button kind="quiet" aria-label={`Revoke ${legible(key.name)}`} onClick={() => ask(key)}>Revoke</Button>
+  }
   return (
     <Table
-      caption="Keys" rows={keys} rowKey={rowKey}
+      caption="Keys" rows={[...rows.values()]} rowKey={rowKey}
       columns={[
         { title: 'Name', kind: 'name', cell: ({ name }) => legible(name) },
         { title: 'Role', kind: 'short', cell: ({ role }) => role },
@@ -60,7 +71,7 @@ function KeyTable({ of: keys, ask }: { of: Key[]; ask: (key: Key) => void }) {
         { title: 'Created', kind: 'short', cell: ({ created }) => (Date.parse(created) > 0 ? <Ago at={created} /> : <span class="dim">unknown</span>) },
         { title: 'Last used', kind: 'short', cell: (key) => <LastUse of={key} /> },
         { title: 'Stored in', cell: describePlace },
-        { title: 'Actions', kind: 'actions', cell: (key) => <Button kind="quiet" aria-label={`Revoke ${legible(key.name)}`} onClick={() => ask(key)}>Revoke</Button> },
+        { title: 'Actions', kind: 'actions', cell: action },
       ]}
     />
   )

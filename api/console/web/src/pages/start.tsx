@@ -47,7 +47,7 @@ function Nodes({ of: data, refresh }: { of: Experiment; refresh: () => void }) {
   const survives = nodes.length > 2
   return (
     <>
-      <ul class="start-nodes" aria-label="Nodes">{nodes.map((node) => <Node key={node.id} node={node} user={user} />)}</ul>
+      <ul class="start-nodes" aria-label="Nodes">{nodes.map((node) => <Node key={node.id} node={node} user={user} asked={id !== ''} />)}</ul>
       <p class="start-result" role="status">{explain(data)}</p>
       {isAlive(data) ? (
         <KillLeader kind="danger" leader={leader?.id} possible={survives && leader !== undefined} done={refresh}>
@@ -95,11 +95,11 @@ export function KillLeader({ kind, leader, possible = true, done, children }: Ki
   )
 }
 
-function Node({ node: { id, up, leads, session }, user }: { node: StartNode; user: string }) {
+function Node({ node: { id, up, leads, session }, user, asked }: { node: StartNode; user: string; asked: boolean }) {
   return (
     <li class={leads ? 'start-node leads' : up ? 'start-node' : 'start-node dead'}>
       <strong>{id}</strong> {leads ? <Badge tone="accent">Leader</Badge> : !up && <Badge tone="fail">Dead</Badge>}
-      <p>{session === 200 ? <><Mark level="ok" /> {user} is logged in</> : session === 401 ? <>{user} is logged out</> : <span class="dim">{up ? 'No session' : 'No response'}</span>}</p>
+      <p>{session === 200 ? <><Mark level="ok" /> {user} is logged in</> : session === 401 ? <>{user} is logged out</> : <span class="dim">{!up ? 'No response' : asked ? 'Can’t tell yet' : 'No session'}</span>}</p>
     </li>
   )
 }
@@ -113,7 +113,7 @@ export function explain(data: Experiment): string {
   const leader = nodes.find(({ leads }) => leads)
   const dead = nodes.filter(({ up }) => !up)
   if (!id) return leader ? `${leader.id} is the leader. Nobody is logged in yet.` : 'The nodes are electing a leader.'
-  if (!isAlive(data)) return `${user} is logged out, on every node.`
+  if (!isAlive(data)) return `${user} is logged out on ${names(nodes.filter(({ session }) => session === 401))}.`
   const accepting = names(nodes.filter(({ session }) => session === 200))
   if (dead.length === 0) return accepting ? `${user} is logged in on ${accepting}.` : 'The nodes are electing a leader.'
   return `${names(dead)} is dead. ${leader ? `${leader.id} is the new leader.` : 'The others are electing a leader.'} ${accepting ? `${user} is still logged in on ${accepting}.` : ''}`.trim()

@@ -59,12 +59,12 @@ export function Timeline() {
 /** "3 elections. The longest write pause was 0.6 s." */
 export function summarize({ events: [newest], elections, longest_pause_ms }: Answer): string {
   if (newest?.kind === 'down' && newest.level === 'fail' && !newest.node) return 'There is no leader now.' // the event says more
-  if (elections === 0) return 'No elections. Writes never paused.'
-  return `${plural(elections, 'election')}. ${elections === 1 ? 'Writes paused for' : 'The longest write pause was'} ${formatDuration(longest_pause_ms)}.`
+  if (elections === 0 && longest_pause_ms === 0) return 'No elections or write pauses were recorded.'
+  return `${elections === 0 ? 'No elections' : plural(elections, 'election')}. The longest write pause was ${formatDuration(longest_pause_ms)}.`
 }
 
 function Nothing({ filter }: { filter: Filter }) {
-  const titles = { all: 'Nothing happened in this period.', problems: 'No problems in this period.', people: 'Nobody changed the cluster in this period.' }
+  const titles = { all: 'Nothing was recorded in this period.', problems: 'No problems were recorded in this period.', people: 'No changes by people were recorded in this period.' }
   return <Empty title={titles[filter]}><p>Elections, nodes that come and go, restores, key rotations, and backups appear here.</p></Empty>
 }
 

@@ -9,15 +9,19 @@ export const isStopped = ({ status }: Webhook): boolean => status.state === 'dis
 /** Reports whether events wait for their next attempt. */
 const isRetrying = ({ status }: Webhook): boolean => status.state === 'retrying' || status.state === 'down'
 
+/** Reports whether no delivery has succeeded since the last one that failed. The times sort as texts. */
+const lastFailed = ({ last_failure_at: failure, last_success_at: success }: Webhook['status']): boolean => (failure ?? '') > (success ?? '')
+
 /** What is wrong with a webhook, if anything. It is a warning, as in the findings of the cluster. */
 export function describeProblem({ disabled_reason: reason, status }: Webhook): string | undefined {
   const onceEnabled = status.skips_events ? 'Enabling it discards all earlier events.' : 'Its events wait until you enable it.'
+  const past = [lastFailed(status) && 'The last delivery failed.', status.failed_events > 0 && `Gave up on ${plural(status.failed_events, 'event')}.`]
   return {
     secret_unreadable: 'Sends nothing, because its secret is lost: rotate it.',
     disabled: `${sentence(reason ? `Disabled: ${reason}` : 'Disabled')} ${onceEnabled}`,
     down: 'The receiver is failing, and all events are waiting.',
     retrying: `Events of ${plural(status.failing_users, 'user')} are failing, and will be retried.`,
-    ok: status.failed_events > 0 ? `Works, but gave up on ${plural(status.failed_events, 'event')}.` : undefined,
+    ok: past.filter(Boolean).join(' ') || undefined,
   }[status.state]
 }
 
@@ -31,9 +35,12 @@ export function describeSwitch(before: Webhook, after: Webhook): string | undefi
 export const canResend = (webhook: Webhook, event: FailedEvent): boolean =>
   !isStopped(webhook) && event.type !== undefined && !event.redelivery_requested
 
-/** Reports whether asking for all events would send any. */
-export const canResendAny = (webhook: Webhook, events: FailedEvent[]): boolean =>
-  isRetrying(webhook) || events.some((event) => canResend(webhook, event))
+/** Names what asking for all events would send, if anything. */
+export function nameRedelivery(webhook: Webhook, events: FailedEvent[]): string | undefined {
+  const givenUp = events.some((event) => canResend(webhook, event))
+  if (isRetrying(webhook)) return givenUp ? 'Retry waiting and given-up events' : 'Retry waiting events'
+  return givenUp ? 'Resend given-up events' : undefined
+}
 
 /** What a redelivery has done, which queued this many given-up events. */
 export function describeRedelivery(webhook: Webhook, queued: number): string {

@@ -15,7 +15,7 @@ import { Ago } from '../ui/time'
 import { Callout, Commands, Copy } from './parts'
 import { listAddress } from './sessions-search'
 import { enableWebhook, getWebhook, listFailedEvents, listWebhooks, redeliver, rotateSecret, testWebhook, type FailedEvent, type Webhook } from './webhooks-api'
-import { canResend, canResendAny, describeProblem, describeRedelivery, describeSwitch } from './webhooks-state'
+import { canResend, describeProblem, describeRedelivery, describeSwitch, nameRedelivery } from './webhooks-state'
 
 export const Webhooks = ({ rest }: PageProps) => (rest ? <WebhookPage key={rest} id={rest} /> : <WebhookList />)
 
@@ -38,7 +38,7 @@ function WebhookList() {
               { title: 'Receiver', kind: 'name', cell: ({ id, url, description }) => <><a href={`/webhooks/${id}`}>{url}</a>{description && <small class="webhook-note">{description}</small>}</> },
               { title: 'State', cell: (webhook) => <State of={webhook} /> },
               { title: 'Given up', kind: 'number', cell: ({ status }) => formatCount(status.failed_events) },
-              { title: 'Last success', kind: 'short', cell: ({ status }) => <Moment at={status.last_success_at} /> },
+              { title: 'Last delivered', kind: 'short', cell: ({ status }) => <Moment at={status.last_success_at} /> },
             ]}
           />
         )}
@@ -55,6 +55,7 @@ const Moment = ({ at }: { at: string | null | undefined }) => (at ? <Ago at={at}
 
 function State({ of: webhook }: { of: Webhook }) {
   const problem = describeProblem(webhook)
+  if (!problem && !webhook.status.last_success_at) return <><Mark level="info" /> No events sent yet<small class="webhook-note">Tests don’t count.</small></>
   const reason = problem && webhook.status.last_problem
   return <><Mark level={problem ? 'warn' : 'ok'} /> {problem ?? 'Works'}{reason && <small class="webhook-note">Last problem: {sentence(reason)}</small>}</>
 }
@@ -86,29 +87,33 @@ function WebhookPage({ id }: { id: string }) {
       return 'The webhook has a new secret.'
     },
   })
-  const { data } = webhook
+  const shown = webhook.problem?.status === 404 ? { ...webhook, data: undefined } : webhook // a deleted webhook has no state
+  const { data } = shown
+  const redelivery = data && failed.data && nameRedelivery(data, failed.data)
   return (
     <Page
       title="Webhook" lead={data?.url ?? ' '}
-      actions={data && (
+      actions={
         <>
-          <Button busy={busy} onClick={() => run(test)}>Send a test</Button>
-          <Button busy={busy} onClick={askToRotate}>Rotate the secret</Button>
-          <Button busy={busy} onClick={() => toggle(data)}>{data.enabled ? 'Disable' : 'Enable'}</Button>
+          {data && (
+            <>
+              <Button busy={busy} onClick={() => run(test)}>Send a test</Button>
+              <Button busy={busy} onClick={askToRotate}>Rotate the secret</Button>
+              <Button busy={busy} onClick={() => toggle(data)}>{data.enabled ? 'Disable' : 'Enable'}</Button>
+            </>
+          )}
           <a href="/webhooks">All webhooks</a>
         </>
-      )}
+      }
     >
-      <Freshness of={webhook} />
+      <Freshness of={shown} />
       {secret && <Secret text={secret} />}
-      <Loaded from={webhook}>
+      <Loaded from={shown}>
         {(found) => (
           <>
             <Details of={found} />
-            <Section
-              title="Given-up events" note="Still failing after 24 hours"
-              actions={canResendAny(found, failed.data ?? []) && <Button busy={busy} onClick={() => sendAgain()}>Send all again</Button>}
-            >
+            {redelivery && <p class="webhook-retry"><Button busy={busy} onClick={() => sendAgain()}>{redelivery}</Button></p>}
+            <Section title="Given-up events" note="Still failing after 24 hours">
               <Loaded from={failed}>{(events) => <FailedEvents of={events} webhook={found} sendAgain={sendAgain} />}</Loaded>
             </Section>
             <Section title="Change or delete">
@@ -137,8 +142,8 @@ function Details({ of: webhook }: { of: Webhook }) {
   const facts: [string, ComponentChildren][] = [
     ['Events', webhook.events.map((event) => event.replace('session.', '')).join(', ')],
     ['Tenant', webhook.tenant_id ?? 'All'],
-    ['Last success', <Moment at={status.last_success_at} />],
-    ['Last failure', <Moment at={status.last_failure_at} />],
+    ['Last delivered', <Moment at={status.last_success_at} />],
+    ['Last failed delivery', <Moment at={status.last_failure_at} />],
     ['Oldest waiting event', status.oldest_waiting_at ? <Ago at={status.oldest_waiting_at} /> : none],
   ]
   return (
@@ -164,6 +169,7 @@ function FailedEvents({ of: events, webhook, sendAgain }: { of: FailedEvent[]; w
           cell: ({ user_id: user, tenant_id: tenant, session_id: session }) =>
             (user ? <a href={listAddress({ user, tenant: tenant === null ? '' : tenant })}>{user}</a> : session ?? <span class="dim">–</span>),
         },
+        { title: 'Tenant', cell: ({ tenant_id: tenant }) => tenant ?? <span class="dim">–</span> },
         { title: 'Problem', cell: ({ problem, attempts }) => <>{sentence(problem)} <small class="dim">{plural(attempts, 'attempt')}</small></> },
         { title: 'Given up', kind: 'short', cell: ({ failed_at: at }) => <Ago at={at} /> },
         { title: 'Actions', kind: 'actions', cell: action },

@@ -26,7 +26,7 @@ export function Menu({ label, face, class: extra = '', children }: MenuProps) {
     const below = at.bottom + 4 + height <= innerHeight - 8 || at.top < innerHeight / 2
     style.top = `${Math.max(8, below ? at.bottom + 4 : at.top - 4 - height)}px`
     style.left = `${Math.max(8, at.left < clientWidth / 2 ? at.left : at.right - width)}px`
-    list.current.querySelector<HTMLElement>('button, a, input:checked')?.focus()
+    list.current.querySelector<HTMLElement>('button:enabled, a, input:checked')?.focus()
   }
 
   return (
