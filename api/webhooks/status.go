@@ -51,6 +51,9 @@ func (e *Engine) status(ctx context.Context, id string, hook *record) (*Status, 
 	if err != nil {
 		return nil, err
 	}
+	if p.LastSuccess.Before(hook.MovedAt) && p.LastFailure.Before(p.LastSuccess) { // only the former URL is known to work
+		p.LastSuccess, p.LastFailure, p.Problem = time.Time{}, time.Time{}, ""
+	}
 	s := &Status{
 		State: StateOK, FailedEvents: len(failed.Events), SkipsEvents: e.isForeign(hook),
 		LastSuccess: optionalTime(p.LastSuccess), LastFailure: optionalTime(p.LastFailure), LastProblem: p.Problem,

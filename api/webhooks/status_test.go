@@ -12,6 +12,25 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
+func TestStatus_NewURLIsUntried(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, map[string]*receiver{"old": {}, "new": {}})
+		n := c.node(true)
+		id := c.hook(n, "old").ID
+		for _, step := range []struct {
+			url     string
+			untried bool
+		}{{"http://old/hook", false}, {"http://new/hook", true}, {"http://new/hook", false}} {
+			c.log.add(session.EventRevoked, "ann")
+			sleep(3 * time.Second)
+			if s := must.Get(n.Update(t.Context(), id, Settings{URL: &step.url}))(t).Status; s.Untried() != step.untried {
+				t.Errorf("%+v: %+v", step, s)
+			}
+			sleep(3 * time.Second)
+		}
+	})
+}
+
 func TestStatus_FindsWaitingEventsWithoutWorker(t *testing.T) {
 	for name, tt := range map[string]struct {
 		lostSecret             bool
