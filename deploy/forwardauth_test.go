@@ -265,7 +265,10 @@ func TestForwardAuth_ProxyNamesVisitorAndShowsOutage(t *testing.T) {
 			}
 			return nil
 		}))
-		v.expect(503, outagePage, "GET", "/", "", "Accept", "text/html")
+		page, _ := v.expect(503, outagePage, "GET", "/", "", "Accept", "text/html")
+		if isProxys := strings.Contains(page, "<h1>"); isProxys && !strings.Contains(page, "may still be logged in.</p><a href=/>") {
+			t.Errorf("the proxy's page must claim no login, and link to the site: %s", page)
+		}
 	})
 }
 

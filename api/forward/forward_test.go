@@ -168,7 +168,7 @@ func TestCheck_EvaluatesForwardedRequest(t *testing.T) {
 	s.Sessions.Mu.Lock()
 	s.Sessions.Fail = session.ErrStaleNode
 	s.Sessions.Mu.Unlock()
-	if got := in.check("app=wiki", navigation...).Want(503).Has("haven&#39;t been logged out"); got.Header["Location"] != nil {
+	if got := in.check("app=wiki", navigation...).Want(503).Has("Reload this page"); got.Header["Location"] != nil {
 		t.Error("an outage leads to the login")
 	}
 	in.send("POST", "/auth/logout").Want(503)
@@ -407,6 +407,23 @@ func TestLogout_RequiresUserIntent(t *testing.T) {
 	copied.check("app=wiki").Want(401)
 	b.send("POST", "/auth/logout").Want(200)
 	Same(t, "", b.token())
+}
+
+func TestLogout_AsksIfAStrictCookieMayBeWithheld(t *testing.T) {
+	b := newSite(t, func(cfg *api.Config) { cfg.Cookie.SameSite = "strict" }).browser()
+	b.logIn("ada", "/auth/login")
+	token, link := b.token(), append(navigation, "Sec-Fetch-Site: cross-site")
+	delete(b.cookies, "__Host-holdfast") // as for a link on another site
+	b.send("GET", "/auth/logout", link...).Want(200).Has("Do you want to log out?")
+	b.cookies["__Host-holdfast"] = token
+	b.send("POST", "/auth/logout").Want(200)
+	b.send("GET", "/auth/logout", link...).Want(200).Has("You are logged out") // as on the way back from the provider
+}
+
+func TestLogout_OutagePageClaimsNothing(t *testing.T) {
+	b := newSite(t, nil).loggedIn("ada")
+	b.Sessions.FailWith(session.ErrNoLeader)
+	b.send("POST", "/auth/logout", navigation...).Want(503).Has("you may still be logged in").Has(`<a href="/">`)
 }
 
 func TestLogout_EndsTheLoginsOtherSessions(t *testing.T) {

@@ -328,7 +328,7 @@ func (s *Server) LogOut(c *request.Call) error {
 		hints = f.Login.Hints(c.Request)
 	}
 	clicked := isNavigation(c.Request.Header, c.Request.Method) && c.Request.Header.Get("Sec-Fetch-Site") == "same-origin"
-	if (c.Caller.HasToken || hints != nil) && c.Request.Method != http.MethodPost && !clicked {
+	if (c.Caller.HasToken || hints != nil || s.mayWithholdCookie(c)) && c.Request.Method != http.MethodPost && !clicked {
 		return c.ShowPage(http.StatusOK, request.Page{Title: "Do you want to log out?", Form: s.logoutPath(), Action: "Log out"})
 	}
 	// An error keeps the session, so that the user can try again. A client that has left won't, so its logout goes on.
@@ -361,6 +361,13 @@ func (s *Server) LogOut(c *request.Call) error {
 		return s.logOutAtProvider(c, app, idToken)
 	}
 	return c.ShowPage(http.StatusOK, loggedOutPage)
+}
+
+// mayWithholdCookie reports whether the browser may have a session's cookie that it didn't send, because another site led here.
+// After a logout, that site is the provider.
+func (s *Server) mayWithholdCookie(c *request.Call) bool {
+	hasLoggedOut := s.Config.Login != nil && s.Config.Login.HasLoggedOut(c.Request)
+	return s.StrictCookie && c.Request.Header.Get("Sec-Fetch-Site") == "cross-site" && !hasLoggedOut
 }
 
 // hasLeft reports whether the client has disconnected.
