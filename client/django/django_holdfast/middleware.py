@@ -16,9 +16,10 @@ from django.utils.cache import patch_vary_headers
 
 from ._site.conf import setting
 from ._site.requests import authorization, state_of
-from ._token_sessions import owner, responses
+from ._token_sessions import origins, owner, responses
 from ._token_sessions.visit import Visit
 from .client import HoldfastError, ImpersonatedError, SessionInvalidError, outage, reports
+from .client.browser.pages import OUTAGE_PAGE, UNAVAILABLE
 from .client.browser.requirements import IMPERSONATED, Refusal
 from .client.errors import is_outage, is_rejection
 from .services import SessionService
@@ -93,7 +94,7 @@ class SessionMiddleware(middleware.SessionMiddleware):
 
     def process_exception(self, request, exception):
         if is_outage(exception):
-            return unavailable(exception)
+            return _unavailable(request, exception)
         if isinstance(exception, SessionInvalidError):  # the session has ended during the request
             response = HttpResponse("The session has ended. Log in again.", status=401, content_type="text/plain")
             response["WWW-Authenticate"] = "Session"
@@ -113,14 +114,14 @@ class SessionMiddleware(middleware.SessionMiddleware):
         owner.before_save(request, has_failed=response.status_code >= 500)
         try:
             failure = state_of(request, _Outage).error
-            response = unavailable(failure) if failure else super().process_response(request, response)
+            response = _unavailable(request, failure) if failure else super().process_response(request, response)
         except HoldfastError as error:
             if error.code == "session_limit":
                 response = self.process_exception(request, error)
             elif not is_outage(error):
                 raise
             elif request.session.modified or outcome_of(request.session).has_changed(was_used):
-                response = unavailable(error)
+                response = _unavailable(request, error)
             else:
                 logger.warning("a session was not extended: %s", error)
         except SessionInterrupted as error:
@@ -135,9 +136,10 @@ class SessionMiddleware(middleware.SessionMiddleware):
         return response
 
 
-def unavailable(error):
+def _unavailable(request, error):
     """Returns the response for requests that need a session while no node can answer."""
     logger.error("the session store is unavailable: %s", error)
-    response = HttpResponse("The session store is unavailable. Try again.", status=503, content_type="text/plain")
+    body, kind = (OUTAGE_PAGE, "text/html") if origins.is_navigation(request) else (UNAVAILABLE, "text/plain")
+    response = HttpResponse(body, status=503, content_type=kind)
     response["Retry-After"] = str(error.retry_after or 1)
     return response

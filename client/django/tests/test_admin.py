@@ -101,7 +101,7 @@ class AdminTests(TestCase):
     def test_it_logs_a_user_out_everywhere(self):
         page = self.client.post(f"{PAGE}?user=ada", {"everywhere": "1"}, follow=True)
         self.assertContains(page, "Ended 3 sessions of ada.")
-        self.assertContains(page, "ada is not logged in anywhere.")
+        self.assertContains(page, "Holdfast has no session of ada.")
         self.assertContains(self.browser.get("/"), "nobody")
         self.assertEqual(self.logged(), [(self.root, self.ada, "Logged out everywhere. Ended 3 sessions.")])
         self.assertContains(self.client.get(f"/admin/auth/user/{self.ada.pk}/history/"), "Logged out everywhere.")
