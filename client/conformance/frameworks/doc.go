@@ -34,7 +34,8 @@
 // The shops for express-session and Django's engine run a second time with the stores that Holdfast replaces, which USUAL_STORE
 // then names. Whatever a visitor can do there must work with Holdfast.
 //
-// The directory recipes has what the frameworks of docs/frameworks.md need besides the files on that page.
+// The directory recipes has what the frameworks of docs/frameworks.md need besides the files on that page. apps/phone.js tries
+// their device lists and those of the other guides in Chromium, which `scripts/ci-packages browsers` installs.
 package frameworks
 
 // Settings are the settings of a shop.

@@ -19,16 +19,17 @@ import (
 type recipe struct {
 	build []string // also checks the types
 	start string
+	login string                  // the target of the login form
 	more  func(*testing.T, *shop) // tests the routes that the skeleton adds
 }
 
 const bin = "../../node_modules/.bin/"
 
 var recipes = map[string]recipe{
-	"SvelteKit":    {[]string{"vite build", "svelte-check --fail-on-warnings"}, "build", postToOwnEndpoint},
-	"Nuxt":         {[]string{"nuxt prepare", "vue-tsc --build --noEmit", "nuxt build"}, ".output/server/index.mjs", nil},
-	"React Router": {[]string{"react-router typegen", "tsc", "react-router build"}, bin + "react-router-serve build/server/index.js", nil},
-	"Hono":         {[]string{"tsc"}, "src/index.ts", func(t *testing.T, s *shop) { returnFetchedResponse(t, s); cacheInsideTheVisit(t, s) }},
+	"SvelteKit":    {[]string{"vite build", "svelte-check --fail-on-warnings"}, "build", "/?/login", postToOwnEndpoint},
+	"Nuxt":         {[]string{"nuxt prepare", "vue-tsc --build --noEmit", "nuxt build"}, ".output/server/index.mjs", "/api/login", nil},
+	"React Router": {[]string{"react-router typegen", "tsc", "react-router build"}, bin + "react-router-serve build/server/index.js", "/?index", nil},
+	"Hono":         {[]string{"tsc"}, "src/index.ts", "/login", func(t *testing.T, s *shop) { returnFetchedResponse(t, s); cacheInsideTheVisit(t, s) }},
 }
 
 // cook writes the files of a recipe into a new application, builds it, and returns its directory.
@@ -52,12 +53,9 @@ func cook(t *testing.T, name string) string {
 	return dir
 }
 
-var (
-	formTag   = regexp.MustCompile(`(?s)<form[^>]*?action="([^"]*)".*?</form>`)
-	buttonTag = regexp.MustCompile(`value="([0-9a-f-]{36})"`)
-)
+var formTag = regexp.MustCompile(`(?s)<form[^>]*?action="([^"]*)".*?</form>`)
 
-// submit sends the form of a page that has a text, with these fields and the id in its button.
+// submit sends the form of a page that has a text, with these fields, or with the device in whose row the text is.
 func (r *response) submit(text string, fields url.Values, headers ...string) *response {
 	b := r.browser
 	b.t.Helper()
@@ -65,8 +63,9 @@ func (r *response) submit(text string, fields url.Values, headers ...string) *re
 		if !strings.Contains(form[0], text) {
 			continue
 		}
-		if button := buttonTag.FindStringSubmatch(form[0]); button != nil {
-			fields = url.Values{"id": button[1:]}
+		before, _, _ := strings.Cut(form[0], text)
+		if ids := regexp.MustCompile(`value="([0-9a-f-]{36})"`).FindAllStringSubmatch(before, -1); ids != nil {
+			fields = url.Values{"id": ids[len(ids)-1][1:]}
 		}
 		action := must.Get(r.Request.URL.Parse(html.UnescapeString(form[1])))(b.t).RequestURI()
 		usual := []string{"Content-Type: application/x-www-form-urlencoded", "Accept: text/html", "Origin: " + b.shop.url, "X-Forwarded-Proto: http"}
@@ -97,6 +96,7 @@ func TestRecipes_WorkAsDocumented(t *testing.T) {
 			if recipe.more != nil {
 				recipe.more(t, s)
 			}
+			onPhone(t, s.url, link, recipe.login, "/", newUser(), "lighthouse")
 		})
 	}
 }
@@ -120,7 +120,7 @@ func followTheGuide(t *testing.T, s *shop, link *link) {
 		r.failf("want a cookie that outlives the browser")
 	}
 
-	list := laptop.get("/", page).wantText("Hello "+user, 1).wantText("Log out", 3).wantText("(this device)", 1)
+	list := laptop.get("/", page).wantText("Hello "+user, 1).wantText(`type="radio"`, 2).wantText("(this device)", 1)
 	if !list.lists("Vary", "Cookie") && !list.lists("Cache-Control", "private") {
 		list.failf("want headers that keep the page from other users")
 	}
@@ -132,7 +132,7 @@ func followTheGuide(t *testing.T, s *shop, link *link) {
 	laptop.get("/account", page).want(503).wantNoCookie()
 	link.isDown.Store(false)
 
-	laptop.get("/", page).wantText("Log out", 2).submit("(this device)", nil)
+	laptop.get("/", page).wantText(`type="radio"`, 1).submit("(this device)", nil)
 	laptop.get("/", page).wantText("Log in", 1)
 	list.submit("(this device)", nil).want(401)
 

@@ -1,6 +1,7 @@
 "use client";
 
 import { useImpersonation } from "@holdfast/next/client";
+import { ActionButton } from "./action-button";
 
 /** Reminds staff that they act for a customer. */
 export function Acting() {
@@ -9,7 +10,9 @@ export function Acting() {
   return (
     <aside className="acting">
       You act for {acting.userId}: {acting.reason}. Payments are for customers only.
-      <button onClick={acting.stop}>Back to my own account</button>
+      <ActionButton action={acting.stop} pending="Switching…" failure="You may still act for this customer. Try again.">
+        Back to my own account
+      </ActionButton>
     </aside>
   );
 }

@@ -245,32 +245,76 @@ test("a logout in one tab is one in all tabs within a second, and everywhere on 
   await expectLogout(laptop, "Log out everywhere", phone);
 });
 
-test("a double click logs out one device, and a failed logout says so", async () => {
+test("no button moves when a device is logged out, and a failed logout says so", async () => {
   const logIn = () => Visitor.customer("double@example.com");
-  const [{ visitor, page }] = [await logIn(), await logIn(), await logIn()];
+  const [{ visitor, page }, { page: gone }] = [await logIn(), await logIn(), await logIn()];
+  await page.setViewportSize({ width: 360, height: 1200 });
   await page.click("text=Devices");
-  let logouts = 0;
-  page.on("request", (request) => request.url().includes("/api/session?id=") && logouts++);
-  await page.click(".devices button");
-  await expect.poll(() => page.locator(".devices li").count(), later).toBeLessThan(3);
-  await page.mouse.down({ clickCount: 2 });
-  await page.mouse.up({ clickCount: 2 });
+  await page.waitForSelector(".devices button");
+  const places = (): Promise<string[]> =>
+    page.$$eval("main button", (all) => all.map((each) => JSON.stringify(each.getBoundingClientRect())));
+  const before = await places();
+  await gone.click("text=Log out"); // the list still has this device
+  await gone.waitForSelector("header >> text=Log in");
+  for (const count of [1, 2]) {
+    await page.click(".devices button:enabled");
+    await expect.poll(() => page.locator(".devices button:disabled:text('Logged out')").count(), later).toBe(count);
+    expect(await places()).toEqual(before);
+  }
 
   await page.route(/\?everywhere/, (route) => route.fulfill({ status: 503 }));
-  await Promise.all([page.waitForResponse(/\?everywhere/), page.click("text=Log out everywhere")]);
-  expect(logouts).toBe(1);
+  await page.click("text=Log out everywhere");
   await page.waitForSelector("text=may still be logged in");
+  visitor.forgive(/ (404|503) /);
+});
+
+test.for([
+  ["/devices", /\?devices/, "", "We couldn't load your devices", "text=Try again", ".devices li"],
+  ["/account", /api\/delivery/, "text=When does", "We couldn't look that up", "text=When does", "#arrival"],
+  ["/account", /api\/session$/, "[name=newsletter]", "We couldn't confirm that change", "[name=newsletter]", ":checked[name]"],
+] as const)("on %s, a failed call to %s says so, and can be repeated", async ([path, call, first, text, retry, result]) => {
+  const { visitor, page } = await Visitor.customer("failing@example.com");
+  let isDown = true;
+  await page.route(call, (route) => (isDown ? route.fulfill({ status: 503 }) : route.continue()));
+  await Promise.all([page.waitForResponse("**/api/node"), page.goto(shop + path)]); // its scripts have loaded
+  if (first) await page.click(first);
+  await page.waitForSelector(`text=${text}`);
+  isDown = false;
+  await page.click(retry);
+  await page.waitForSelector(result);
+  await page.waitForSelector(`text=${text}`, { state: "detached" });
   visitor.forgive(/ 503 /);
 });
 
-test("if the layout can't read the session, the shop shows its own error page", async () => {
+test("during an outage, no page claims a login or is a dead end", async () => {
   const { visitor, page } = await Visitor.customer();
+  const [payer, inner] = [await visitor.context.newPage(), await visitor.context.newPage()];
   await page.goto("about:blank");
-  await whileFrozen(() => page.goto(shop));
-  await expect.poll(() => page.textContent("h1"), later).toBe("We cannot reach your account");
+  await whileFrozen(async () => {
+    await Promise.all([page.goto(shop), payer.goto(`${shop}/payment/return`), inner.goto(`${shop}/devices`)]);
+    for (const tab of [page, payer, inner]) {
+      await tab.waitForSelector("a[href='/']:text('Back to the')");
+      expect(await tab.innerText("body")).not.toMatch("logged in");
+    }
+  });
   await page.click("button");
-  await page.waitForSelector(".who >> text=Ada");
-  visitor.forgive(/ 500 |Server Components render|React error #441/);
+  for (const tab of [page, payer, inner]) await tab.waitForSelector(".who >> text=Ada");
+  // A form's outage page stands at the form's address, which the browser may open again with a GET.
+  for (const path of ["/payment", "/logout"]) expect((await page.goto(shop + path))!.status(), path).toBe(200);
+  await page.click("text=Log out >> nth=-1");
+  await page.waitForSelector("header >> text=Log in");
+  visitor.forgive(/ 50[03] |favicon|Server Components render|React error #441/);
+});
+
+test("the header's link to the same page clears an error", async () => {
+  const { visitor, page } = await Visitor.customer();
+  await Promise.all([page.waitForResponse("**/api/node"), page.goto(`${shop}/onboarding`)]);
+  await page.route("**/onboarding", (route) => route.fulfill({ status: 503 }));
+  await page.click("text=Done");
+  await page.waitForSelector("text=Something went wrong");
+  await page.evaluate(() => (window as any).next.router.push("/onboarding")); // what a link does
+  await page.waitForSelector("text=Welcome aboard");
+  visitor.forgive(/ 503 |unexpected response/);
 });
 
 test("the death of a node, and of all, leaves the page logged in", async () => {
@@ -325,6 +369,22 @@ test("a payment asks for a new login if the last one is old, and the session con
   expect(await page.textContent("h1")).toBe("Hello, Ada");
   await pay(page, "Professional");
   expect(await page.textContent("#plan")).toBe("Professional");
+});
+
+test("a payment opens no checkout if the customer logs out while it's pending", async () => {
+  const { visitor, page } = await Visitor.customer("pending@example.com");
+  const cookie = (await visitor.context.cookies(shop)).map(({ name, value }) => `${name}=${value}`).join("; ");
+  await page.goto("about:blank"); // an open page also reads the session
+  const [before, form] = [await sessionReads(), new TransformStream<Uint8Array, Uint8Array>()];
+  const writer = form.writable.getWriter();
+  const headers = { cookie, "content-type": "application/x-www-form-urlencoded" };
+  const init = { method: "POST", headers, body: form.readable, duplex: "half", redirect: "manual" } as const;
+  const pending = fetch(`${shop}/payment`, init);
+  await writer.write(Buffer.from("plan=office"));
+  await expect.poll(sessionReads, later).toBeGreaterThanOrEqual(before + 2); // the route now waits for the rest of the form
+  await fetch(`${shop}/api/session`, { method: "DELETE", headers: { cookie } });
+  await writer.close();
+  expect((await pending).headers.get("location")).toMatch("/sign-in");
 });
 
 test("a route in the edge runtime knows the customer's plan", async () => {

@@ -18,4 +18,4 @@ export const sessions = createHoldfast<ShopData>({
   rotate: true,
 });
 export const { auth, protect, updateSession, updateUser, signIn, signOut, handlers, refreshHandlers, holdfast } = sessions;
-export const { requireFresh, stepUp, impersonate, userProxy } = sessions;
+export const { requireFresh, stepUp, impersonate, userProxy, withSession } = sessions;

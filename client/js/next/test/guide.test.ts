@@ -56,13 +56,13 @@ test("the shop of docs/frontend.md lets ada in, and shows what she has chosen an
   const back = await reader.load("app/payment/return/route.ts");
   const posted: Response = back.POST(new Request(`${home}/payment/return?id=7`, { method: "POST" }));
   expect([posted.status, posted.headers.get("location")]).toEqual([303, "/payment/return?id=7"]);
-  expect(await leadsTo(browser.act(back.GET))).toBe("/account");
+  expect((await browser.fetch(back.GET)).headers.get("location")).toBe("/account");
   expect(await show("app/account/page.tsx")).toContain("your plan free");
 
   const forms = [await render("app/account/page.tsx"), await render("app/account/devices/page.tsx")];
   const { GET } = await reader.load("app/api/devices/route.ts");
   const [{ id }] = await (await browser.fetch(GET)).json();
-  expect(await show("app/account/devices/page.tsx")).toMatch(new RegExp(`this device.*value="${id}"`));
+  expect(await show("app/account/devices/page.tsx")).toMatch(new RegExp(`<button.*value="${id}".*this device`));
   await submit("app/account/devices/page.tsx", { device: id });
   expect((await browser.fetch(GET)).status).toBe(401);
   for (const { props } of forms) {

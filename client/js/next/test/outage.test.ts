@@ -56,13 +56,10 @@ test.for([
   expect([retry, "Reload"].filter((each) => page.includes(each))).toEqual([offer]);
 });
 
-test.for([
-  ["proxy", true],
-  ["guard", true],
-  ["withSession", false],
-] as const)("a page reloads by itself only if no handler has run: %s", async ([route, reloads]) => {
+test.for(["proxy", "guard", "withSession"] as const)("a link to %s gets a page that reloads, and claims no login", async (route) => {
   const page = await ask(route, "GET", navigation);
-  expect([page.includes("<html"), page.includes("http-equiv"), page.includes(retry)]).toEqual([true, reloads, false]);
+  expect(page).toMatch(/http-equiv="refresh".*<a href="\/">/);
+  expect(page).not.toMatch(/logged in|<form/);
 });
 
 test("a guarded API route of the Pages Router sends a page too", async () => {

@@ -39,7 +39,7 @@ test("the optimistic proxy looks for a cookie, and the strict one asks", async (
   const page = request(browser);
   page.headers.set("accept", "text/html,*/*;q=0.8");
   const trouble = await holdfast.strictProxy(page);
-  expect([trouble.status, await trouble.text()]).toEqual([503, expect.stringContaining("You are still logged in.")]);
+  expect([trouble.status, await trouble.text()]).toEqual([503, expect.stringContaining("This page tries again by itself.")]);
   expect(log.mock.calls).toEqual(Array(2).fill([expect.stringContaining("session store failed: no_leader")]));
   log.mockRestore();
 });

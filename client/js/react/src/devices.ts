@@ -16,7 +16,7 @@ export interface Devices {
   loadMore(): Promise<void>;
   /** Reads the list again. */
   refresh(): Promise<void>;
-  /** Ends one of the sessions. Rejects with a SessionError if that fails. */
+  /** Ends one of the sessions, unless it has already ended. Rejects with a SessionError if that fails. */
   signOut(id: string): Promise<void>;
 }
 
@@ -67,7 +67,9 @@ export function useDevices(): Devices {
     loadMore: () => next === undefined ? Promise.resolve() : read(next),
     refresh: () => read(),
     signOut: async (id) => {
-      await request(store.send, "session", "DELETE", store.base + "?id=" + encodeURIComponent(id));
+      await request(store.send, "session", "DELETE", store.base + "?id=" + encodeURIComponent(id)).catch((error) => {
+        if (error.code !== "not_found") throw error;
+      });
       setList((before) => ({ ...before, devices: before.devices.filter((device) => device.id !== id) }));
       if (id === of) await store.load(true);
     },

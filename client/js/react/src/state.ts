@@ -36,7 +36,7 @@ export interface Actions<Data extends object = SessionData> {
   updateSession: Actions<Data>["update"];
   /** Resets the idle timeout, up to the absolute expiry. Resolves to null if the session has ended. Never rejects. */
   refresh(): Promise<Session<Data> | null>;
-  /** Ends the session in all tabs. Rejects if that fails: the user is then still signed in. */
+  /** Ends the session in all tabs. Rejects if that fails: the user may then still be signed in. */
   signOut(): Promise<void>;
   /**
    * Ends the user's sessions on all devices. Also rejects if this session has already ended: the other sessions then

@@ -205,7 +205,7 @@ export function testHooks(major: string): void {
     ]);
   });
 
-  test("the example of the README shows the user and the devices", async () => {
+  test("the example of the README shows the user", async () => {
     const program = `${import.meta.dirname}/readme-${major}.generated.tsx`;
     const [, code] = /```tsx\n([^]*?)```/.exec(readFileSync(`${import.meta.dirname}/../README.md`, "utf8"))!;
     writeFileSync(program, code!.replace("@holdfast/react", "../src/index.js"));
@@ -214,13 +214,11 @@ export function testHooks(major: string): void {
       vi.unstubAllGlobals();
     });
     application.login({});
-    const sessions = [newSession({ id: "laptop", is_current: true }), newSession({ id: "phone", is_current: false })];
-    vi.stubGlobal("fetch", (async (input, init) =>
-      String(input).includes("devices") ? Response.json({ sessions }) : application.fetch(input, init)) satisfies typeof fetch);
+    vi.stubGlobal("fetch", application.fetch);
     const { App } = await import(/* @vite-ignore */ program) as { App: () => ReactNode };
     await render(<App />);
     await wait(1);
-    expect(text()).toMatch(/^Hello, .+\(this device\).*Log out this device$/);
+    expect(text()).toBe("Hello, ada. Dark modeLog out");
   });
 
   test("useDevices lists page by page, ends a session, and shows nobody the devices of another", async () => {
@@ -230,6 +228,8 @@ export function testHooks(major: string): void {
       const { searchParams } = new URL(String(input), "http://app");
       if (!searchParams.has("devices") && !searchParams.has("id")) return application.fetch(input, init);
       if (init?.method === "DELETE") {
+        if (searchParams.get("id") === "tablet") return Response.json({ code: "not_found" }, { status: 404 });
+        if (searchParams.get("id") === "laptop") return Response.json({ code: "no_leader" }, { status: 503 });
         ended = searchParams.get("id")!;
         return new Response(null, { status: 204 });
       }
@@ -255,6 +255,9 @@ export function testHooks(major: string): void {
     expect(latest.hasMore).toBe(false);
     await act(() => latest.signOut("phone"));
     expect(names.at(-1)).toBe("laptop,tablet");
+    await act(() => latest.signOut("tablet")); // has already ended
+    await expect(latest.signOut("laptop")).rejects.toMatchObject({ code: "no_leader" });
+    expect(names.at(-1)).toBe("laptop");
     names.length = 0;
     application.login({ user_id: "bob" });
     await render(page());

@@ -5,7 +5,7 @@ import Failure from "./error";
 import "./style.css";
 
 /** Replaces the root layout, which throws while no node can respond. error.tsx covers only what is inside it. */
-export default function GlobalError(): ReactNode {
+export default function GlobalError({ reset }: { reset: () => void }): ReactNode {
   return (
     <html lang="en">
       <body>
@@ -13,7 +13,7 @@ export default function GlobalError(): ReactNode {
           <b>Harbour Coffee for Teams</b>
         </header>
         <main>
-          <Failure />
+          <Failure reset={reset} />
         </main>
       </body>
     </html>

@@ -1,12 +1,19 @@
 "use client";
 
 import { useState } from "react";
+import { ActionButton } from "../action-button";
 
 export function Delivery() {
   const [arrival, setArrival] = useState<string>();
   const ask = async () => {
     const response = await fetch("/api/delivery");
-    setArrival(response.ok ? `It arrives on ${(await response.json()).arrival}.` : "Please try again in a moment.");
+    if (!response.ok) throw new Error(`status ${response.status}`);
+    setArrival((await response.json()).arrival);
   };
-  return arrival ? <p id="arrival">{arrival}</p> : <button onClick={ask}>When does my coffee arrive?</button>;
+  if (arrival) return <p id="arrival">It arrives on {arrival}.</p>;
+  return (
+    <ActionButton action={ask} pending="Looking it up…" failure="We couldn't look that up. Please try again.">
+      When does my coffee arrive?
+    </ActionButton>
+  );
 }

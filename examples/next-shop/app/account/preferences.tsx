@@ -1,7 +1,7 @@
 "use client";
 
 import { useSession, type Patch } from "@holdfast/react";
-import { startTransition, useOptimistic } from "react";
+import { startTransition, useOptimistic, useState } from "react";
 import type { ShopData } from "@/lib/session";
 
 /** Settings that the browser changes directly. Two tabs can change different settings at the same time. */
@@ -12,11 +12,14 @@ export function Preferences() {
     session?.data,
     (data, patch: Patch<ShopData>) => ({ ...data, ...patch }) as ShopData,
   );
-  const change = (patch: Patch<ShopData>) =>
+  const [hasFailed, setHasFailed] = useState(false);
+  const change = (patch: Patch<ShopData>) => {
+    setHasFailed(false);
     startTransition(async () => {
       show(patch);
-      await update(patch).catch(() => {});
+      await update(patch).catch(() => setHasFailed(true));
     });
+  };
   if (!shown) return null;
   return (
     <section>
@@ -42,6 +45,7 @@ export function Preferences() {
         />
         Write to me when a harvest comes in
       </label>
+      {hasFailed && <p role="alert">We couldn't confirm that change. Please try again.</p>}
     </section>
   );
 }

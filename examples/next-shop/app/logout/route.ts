@@ -1,1 +1,1 @@
-export { logoutHandler as POST } from "@/lib/login";
+export { logoutHandler as GET, logoutHandler as POST } from "@/lib/login";

@@ -24,7 +24,7 @@ export interface LoginHandlers {
   loginHandler: Handler;
   /** GET, at `/login/callback`: calls `accept`. A failed login leads to `signInPath`, with one of the `problems`. */
   callbackHandler: Handler;
-  /** POST: ends the session, and then the login at the provider. */
+  /** POST: ends the session, and then the login at the provider. GET: shows a button that sends the POST. */
   logoutHandler: Handler;
 }
 

@@ -1,9 +1,9 @@
 // The last step: ends the session, and sends the browser to the provider's logout.
-import { failure } from "@holdfast/node/internal";
+import { failure, isNavigation } from "@holdfast/node/internal";
 import { cookies } from "next/headers.js";
 import type { Handler } from "../handlers.js";
 import type { NextSessions } from "../holdfast.js";
-import { readable } from "../outage.js";
+import { logoutPage, readable } from "../outage.js";
 import { deleteHint, readHint, storeHint } from "./cookies.js";
 import { settingsOf, type LoginOptions } from "./options.js";
 import type { Provider } from "./provider.js";
@@ -14,6 +14,7 @@ export function logoutHandler(sessions: NextSessions<object>, options: LoginOpti
   // rejects such a form, but it lets every GET through.
   return sessions.withSession(async (request: Request) => {
     const jar = await cookies();
+    if (request.method === "GET" && isNavigation(request.headers)) return logoutPage();
     if (request.method !== "POST") return new Response(null, { status: 405, headers: { Allow: "POST" } });
     try {
       await sessions.signOut(); // comes before the settings, so that a wrong option can't keep the session alive

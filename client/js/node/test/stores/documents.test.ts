@@ -78,8 +78,9 @@ test("the shop of docs/express.md lets ada in, and out everywhere", { timeout: 6
   await ask("/login", { user: "ada", password: "lighthouse" });
   expect(await ask("/")).toContain("Hello ada, this is visit 1.");
   expect(await ask("/devices")).toMatch(/127\.0\.0\.1, since 20/);
-  const [, id] = /\(this device\)\s+<button name="id" value="(\w+)"/.exec(await ask("/devices"))!;
+  const [, id] = /value="(\w+)" required>[^<]*\(this device\)/.exec(await ask("/devices"))!;
   await ask("/devices", { id: id! });
+  expect(await ask("/devices")).toMatch(/Redirecting to \/$/);
   expect(await ask("/")).toContain("Log in");
   await ask("/login", { user: "ada", password: "lighthouse" });
   for (const path of ["/logout", "/logout-everywhere"]) {
@@ -146,6 +147,9 @@ test.each([true, false])("examples/express-shop logs in and out with a provider 
   expect((await ask(long, "/logout", {})).headers.get("location")).toMatch(/session\/end\?(?!.*id_token_hint)/);
   failOnce(store);
   expect(await (await ask(phone, "/logout", {})).text()).toMatch(retryForm);
+  expect((await ask(phone, "/logout")).headers.get("location")).toBe("/account");
+  failOnce(store);
+  expect(await see(phone)).toMatch(/Reload this page.*href="\/"/);
   const end = (await ask(phone, "/logout", {})).headers.get("location")!;
   expect(await provider.logOut(phone, end)).toBe(`${home}/`);
   const cancelled = await back(phone, await provider.visit(phone, await see(phone)));

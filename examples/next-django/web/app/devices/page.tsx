@@ -2,12 +2,13 @@ import { revalidatePath } from "next/cache";
 import { redirect } from "next/navigation";
 import type { ReactNode } from "react";
 import { devices, protect, signOut, signOutDevice } from "@/lib/session";
-import { SingleClickForm } from "./form";
+import { ActionButton } from "../action-button";
+import { DeviceList } from "./list";
 
-async function logOutDevice(form: FormData): Promise<void> {
+async function logOutDevice(id: string): Promise<void> {
   "use server";
   await protect({ returnTo: "/devices" });
-  await signOutDevice(String(form.get("device"))); // in Next.js 15.3, a button named "id" loses its value
+  await signOutDevice(id);
   revalidatePath("/devices");
 }
 
@@ -21,19 +22,16 @@ async function logOutEverywhere(): Promise<never> {
 export default async function Devices(): Promise<ReactNode> {
   await protect({ returnTo: "/devices" });
   return (
-    <SingleClickForm className="card" action={logOutDevice}>
+    <section className="card">
       <h1>Your devices</h1>
-      <ul>
-        {(await devices()).map(({ id, device, is_current }) => (
-          <li key={id}>
-            <b>{device.name ?? "Unknown device"}</b> {device.ip}
-            <button className="quiet" name="device" value={id} disabled={is_current}>
-              {is_current ? "This device" : "Remove"}
-            </button>
-          </li>
-        ))}
-      </ul>
-      <button formAction={logOutEverywhere}>Log out everywhere</button>
-    </SingleClickForm>
+      <DeviceList devices={await devices()} remove={logOutDevice} />
+      <ActionButton
+        action={logOutEverywhere}
+        pending="Logging out…"
+        failure="The logout didn't finish, so your devices may still be logged in. Please try again."
+      >
+        Log out everywhere
+      </ActionButton>
+    </section>
   );
 }

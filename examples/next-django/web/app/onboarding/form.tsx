@@ -3,6 +3,10 @@
 import { useSession } from "@holdfast/next/client";
 import { useActionState, type ReactNode } from "react";
 
+function rejectBlank({ currentTarget: field }: { currentTarget: HTMLInputElement }): void {
+  field.setCustomValidity(field.value.trim() ? "" : "Enter a name for your team.");
+}
+
 export function TeamForm(): ReactNode {
   const { updateSession } = useSession();
   const [{ name, hasFailed }, save, isSaving] = useActionState(async (_: unknown, body: FormData) => {
@@ -15,10 +19,10 @@ export function TeamForm(): ReactNode {
       <h1>Welcome aboard</h1>
       <label>
         What is your team called?
-        <input name="name" defaultValue={name} required pattern=".*\S.*" maxLength={100} autoFocus />
+        <input name="name" defaultValue={name} required onInput={rejectBlank} maxLength={100} autoFocus />
       </label>
       {hasFailed && <p role="alert">We couldn't finish setting up your team. Please try again.</p>}
-      <button disabled={isSaving}>Create team</button>
+      <button disabled={isSaving}>{isSaving ? "Creating…" : "Create team"}</button>
     </form>
   );
 }

@@ -1,5 +1,6 @@
 import { redirect } from "next/navigation";
 import type { ReactNode } from "react";
+import { ActionButton } from "@/app/action-button";
 import { django } from "@/lib/django";
 import { protect } from "@/lib/session";
 
@@ -13,6 +14,7 @@ async function upgrade(): Promise<never> {
   "use server";
   await protect();
   const { url } = await django<{ url: string }>("POST", "/api/payment/checkout/");
+  await protect(); // after a logout in another tab, the browser's next user must not get this team's checkout
   redirect(url);
 }
 
@@ -26,12 +28,16 @@ export default async function Dashboard({ params }: PageProps<"/tenant/[id]/dash
     <>
       <h1>{team.name}</h1>
       <div className="columns">
-        <form className="card" action={upgrade}>
+        <section className="card">
           <h2>Plan</h2>
           <strong id="plan">{data.subscription_plan}</strong>
           <p>From the session</p>
-          {data.subscription_plan === "free" && <button>Upgrade to Professional</button>}
-        </form>
+          {data.subscription_plan === "free" && (
+            <ActionButton action={upgrade} pending="Opening the checkout…" failure="The checkout didn't open. Please try again.">
+              Upgrade to Professional
+            </ActionButton>
+          )}
+        </section>
         <section className="card">
           <h2>Bags per month</h2>
           <strong id="bags">{team.bags}</strong>
