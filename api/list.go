@@ -304,7 +304,7 @@ func programFilter(wanted string) func(*session.Device) bool {
 }
 
 // addressFilter returns a function that reports whether an IP address is the wanted one, is in the wanted network, or
-// begins with the wanted numbers: 10.1 finds 10.1.0.7, but not 10.10.0.7.
+// begins with the wanted numbers: 2001:db8:1 finds 2001:db8:1::7, but not 2001:db8:10::7.
 func addressFilter(wanted string) (func(ip string) bool, error) {
 	wanted = cmp.Or(strings.TrimSuffix(wanted, "."), wanted)
 	if network, err := netip.ParsePrefix(wanted); err == nil {

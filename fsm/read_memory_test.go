@@ -91,7 +91,9 @@ func TestLists_TakeTurnsButNotForLogouts(t *testing.T) {
 		m, resume := l.Members[0], make(chan struct{})
 		m.Login("ada", "")
 		for range runtime.GOMAXPROCS(0) {
-			go func() { _ = m.Machine.ViewInTurn(t.Context(), func(*machine.View) error { <-resume; return nil }) }()
+			go func() {
+				_ = m.Core().Background().Table().ViewInTurn(t.Context(), func(*machine.View) error { <-resume; return nil })
+			}()
 		}
 		defer close(resume)
 		synctest.Wait()

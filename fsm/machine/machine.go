@@ -45,7 +45,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"runtime"
 	"sync/atomic"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
@@ -58,8 +57,6 @@ import (
 // Only the goroutine that applies the log may call Apply, Begin, Rename, Configure and
 // Import. Any goroutine may call the other methods at any time.
 type Machine struct {
-	listing chan struct{} // holds a value for each ViewInTurn that runs
-
 	table *storage.Table
 	// Limits has the same values on all nodes of a cluster, or their states diverge. Only tests
 	// change it, before the first entry.
@@ -106,7 +103,6 @@ type position struct {
 // machine is used.
 func Open(table *storage.Table) (*Machine, error) {
 	m := &Machine{table: table, logTable: logTable{Table: table}, Limits: standardLimits, newEvents: make(chan struct{}, 1), decidedKeys: make(chan struct{}, 1)}
-	m.listing = make(chan struct{}, runtime.GOMAXPROCS(0))
 	if err := m.load(); err != nil {
 		return nil, fmt.Errorf("open the machine: %w", err)
 	}

@@ -54,6 +54,7 @@ install-frameworks: build-js
 	@cd client/conformance/frameworks && $(NPM_CI) && for each in node react next; do \
 		rm -rf node_modules/@holdfast/$$each/{dist,cjs} && cp -R ../../js/$$each/{package.json,dist,cjs} node_modules/@holdfast/$$each || exit; done
 test-frameworks: build install-frameworks bin/gotestsum ## Test one part: run the same scenarios against every web framework on real nodes; ARGS='-run /Flask' selects some
+	@scripts/ci-packages browsers
 	@cd client/conformance/frameworks && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(GOTESTSUM) -- $(LONG) -count=1 . ./differential $(ARGS)
 differential: build install-frameworks ## Find faults: compare the framework stores with the usual ones in all generated cases; STORE=Django selects one
 	@cd client/conformance/frameworks && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout 2h -v ./differential -run '_$(STORE)' -all $(ARGS)
