@@ -10,7 +10,6 @@ import (
 
 	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cmd/internal/server/peers"
-	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -21,8 +20,8 @@ const listTimeout = 2 * time.Second
 // Stored implements operator.StoredArchives: it asks the members, also this node, for what each of them has.
 type Stored struct {
 	Cluster peers.Cluster
-	NodeID  string     // of this node
-	Table   fsm.Reader // read locally, because backups must be listed without a leader
+	NodeID  string           // of this node
+	Table   *machine.Machine // read locally, because backups must be listed without a leader
 }
 
 // Handle lets members ask this node about its archives. The schedule may be nil.
