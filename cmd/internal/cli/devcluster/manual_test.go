@@ -48,11 +48,11 @@ func TestManual_OperatorCommandsSucceed(t *testing.T) {
 		s.run(`curl --fail `+loopback(s.port+1)+`/api/sessions/create/ -H "Authorization: Bearer $HOLDFAST_KEY" `+
 			`-H 'Content-Type: application/json' -d '`+body+`'`, succeeds)
 	}
-	logIn(`{"user_id":"7f3a9c1e","app":"wiki","email":"ada@example.com"}`) // logout.md finds it
+	logIn(`{"user_id":"7f3a9c1e","app":"wiki","email":"ada@example.com"}`) // revoke.md finds it
 	logIn(`{"user_id":"ada"}`)                                             // otherwise, ada would seem to mean dev|ada
 	hook := ""
-	for _, page := range []string{"install", "trouble", "runbooks/README", "keys", "logout", "tenants", "personal-data", "console", "webhooks", "operations", "recovery", "backups"} {
-		if page == "tenants" { // logout.md has logged everyone out
+	for _, page := range []string{"install", "trouble", "runbooks/README", "keys", "revoke", "tenants", "personal-data", "console", "webhooks", "operations", "recovery", "backups"} {
+		if page == "tenants" { // revoke.md has logged everyone out
 			logIn(`{"user_id":"4","tenant_id":"acme","email":"dee@example.org"}`)
 		}
 		text := string(must.Get(os.ReadFile("../../../../docs/" + page + ".md"))(t))
