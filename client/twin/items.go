@@ -95,9 +95,10 @@ func (c *call) owner() string {
 	return strings.Trim(c.Header.Get("Holdfast-Owner"), " \t")
 }
 
+func (c *call) secondsLeft(i *item) int { return int(i.expires.Sub(c.twin.log.now()) / time.Second) }
+
 func (c *call) itemHeader(i *item) map[string]string {
-	left := i.expires.Sub(c.twin.log.now()) / time.Second
-	header := map[string]string{"ETag": etag(i.version), "Holdfast-TTL": strconv.Itoa(int(left))}
+	header := map[string]string{"ETag": etag(i.version), "Holdfast-TTL": strconv.Itoa(c.secondsLeft(i))}
 	if i.session != nil {
 		header["Holdfast-Session-Id"] = i.session.ID
 	}
@@ -263,6 +264,17 @@ func (c *call) listItems() (reply, error) {
 		return reply{}, err
 	}
 	body := map[string]any{"keys": part}
+	if c.FormValue("values") == "true" {
+		values := make([]map[string]any, len(part))
+		for i, key := range part {
+			found := c.twin.item(itemName{c.PathValue("namespace"), key})
+			values[i] = map[string]any{"value": found.value, "content_type": found.media, "etag": etag(found.version), "ttl": c.secondsLeft(found)}
+			if found.session != nil {
+				values[i]["session_id"] = found.session.ID
+			}
+		}
+		body["values"] = values
+	}
 	if next != "" {
 		body["next"] = next
 	}
@@ -273,14 +285,17 @@ func (c *call) deleteOwned() (reply, error) {
 	if err := c.needService(); err != nil {
 		return reply{}, err
 	}
-	owner := c.FormValue("owner")
-	if owner == "" {
-		return reply{}, invalid("the parameter owner is missing")
+	owner, all := c.FormValue("owner"), c.FormValue("all") == "true"
+	if all == (owner != "") {
+		return reply{}, invalid("nothing was deleted: send either the parameter owner or all=true")
 	}
 	c.twin.log.write()
 	keys := c.keys(owner)
 	for _, key := range keys {
 		c.removeItem(itemName{c.PathValue("namespace"), key}, "everywhere")
+	}
+	if all {
+		return reply{body: map[string]any{"index": c.twin.log.index}}, nil
 	}
 	return reply{body: map[string]any{"deleted": len(keys), "index": c.twin.log.index}}, nil
 }

@@ -202,8 +202,7 @@ func (s *sessions) refresh(active *session, shown string, rotate bool, from clie
 func (s *sessions) show(one, current *session) *holdfast.Session {
 	shown := one.Session
 	shown.Data, _ = json.Marshal(one.data) // cannot fail: the data was decoded from JSON
-	shown.IdleExpiresAt = one.LastActiveAt.Add(one.idle)
-	shown.ExpiresAt = one.expires()
+	shown.IdleExpiresAt, shown.ExpiresAt = one.expires(), one.expires()
 	shown.ExpiresIn = int(shown.ExpiresAt.Sub(s.log.now()) / time.Second)
 	shown.Auth.SID = ""
 	shown.IsCurrent = one == current

@@ -71,15 +71,15 @@ export function itemRoutes(items: KeptItems): Route[] {
       return page(call, keys, (key) => key, (keys) => ({ keys, ...(call.query("values") === "true" && { values: keys.map(valueOf) }) }));
     }),
     route("DELETE", "*", (call, namespace) => {
-      const owner = call.query("owner");
-      if (!owner) {
-        throw invalid("the parameter owner is missing");
+      const [owner, all] = [call.query("owner"), call.query("all") === "true"];
+      if (all ? owner !== undefined : !owner) {
+        throw invalid("nothing was deleted: send either the parameter owner or all=true");
       }
-      const keys = items.keys(namespace, owner);
+      const keys = items.keys(namespace, owner ?? null);
       const names = keys.map((key) => `${namespace}/${key}`);
       names.forEach((name) => items.links?.end(items.get(name), "everywhere"));
       items.delete(...names);
-      return { body: { deleted: keys.length, index: 0 } };
+      return { body: { ...(!all && { deleted: keys.length }), index: 0 } };
     }),
   ];
 }

@@ -255,7 +255,7 @@ export class Sessions {
       created_at: at(kept.created),
       updated_at: at(kept.updated),
       last_active_at: at(kept.active),
-      idle_expires_at: at(kept.active + kept.idle),
+      idle_expires_at: at(expires),
       absolute_expires_at: at(kept.ends),
       expires_at: at(expires),
       expires_in: Math.floor((expires - this.#log.now) / 1000),
