@@ -1,5 +1,6 @@
 // Package node assembles one running node from the packages storage, fsm, cluster, and api, and connects them through the
-// interfaces that they declare. It only wires: a feature with logic of its own belongs in a package that can be tested without a node.
+// interfaces that they declare. It also has what needs several of them, such as probes and late audit entries. Other
+// features belong in packages that can be tested without a node.
 //
 //	Serve   signals and the log of the process   serve.go
 //	Open    all parts, in order of dependency    open.go
