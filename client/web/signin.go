@@ -125,7 +125,7 @@ func signInName(old string) string {
 // unlessOptional returns the error of a call for an item of a login only if no node can answer. After any other error,
 // the login continues without the item.
 func (s *Sessions) unlessOptional(ctx context.Context, err error) error {
-	if errors.Is(err, holdfast.ErrUnavailable) && !errors.Is(err, &holdfast.Error{Code: holdfast.CodeUpgradePending}) {
+	if errors.Is(err, holdfast.ErrUnavailable) {
 		return err
 	}
 	if errors.Is(err, holdfast.ErrForbidden) {

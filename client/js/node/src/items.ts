@@ -15,7 +15,7 @@ export type Client = Pick<ItemLogin, "ip" | "userAgent">;
 /** The options of `touch` in the stores of this package. */
 export type StoreTouching = WriteOptions & { client?: Client | undefined };
 
-/** A page of keys with their items, in the same order. Older nodes omit `values`. */
+/** A page of keys with their items, in the same order. Only a call with `values: "true"` gets `values`. */
 export interface ValuePage {
   keys: string[];
   /** `value` is in base64. */
@@ -26,8 +26,8 @@ export interface ValuePage {
 /** The items of a namespace, with the calls that only the stores of this package use. */
 export interface StoreItems extends Items {
   keys(options?: PageOptions & { owner?: string; values?: "true" | undefined }): Promise<ValuePage>;
-  /** Deletes all items in one step. Returns false, and deletes nothing, if the node is too old for that. */
-  deleteAll(): Promise<boolean>;
+  /** Deletes all items in one step. */
+  deleteAll(): Promise<void>;
 }
 
 /** Returns the items of one namespace. */
@@ -85,9 +85,8 @@ export function itemsOf(scope: Scope, namespace: string): StoreItems {
       return { deleted, index: answer.index! };
     },
     async deleteAll() {
-      const answer = await orNull(scope.write("DELETE", `${all}?all=true`, {}), "invalid_request");
-      scope.transport.warnings.unconfirmed(answer?.json<{ missing?: string[] }>().missing);
-      return answer !== null;
+      const answer = await scope.write("DELETE", `${all}?all=true`, {});
+      scope.transport.warnings.unconfirmed(answer.json<{ missing?: string[] }>().missing);
     },
   };
 }

@@ -87,7 +87,7 @@ class Bulk:
             new = iter(self._items.create_many(fitting) if fitting else ())
         except UnavailableError:
             raise
-        # An item is invalid, or the node's release is too old for this call. Send the items one by one.
+        # One invalid item fails the whole call. Send the items one by one.
         except HoldfastError:
             new = iter([self._create_one(*row) for row in fitting])
         return [next(new) if fits(row[1]) else self._create_one(*row) for row in rows]

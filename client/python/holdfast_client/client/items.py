@@ -34,7 +34,7 @@ def owned(owner: Optional[str]) -> Tuple[Dict[str, bytes], Dict[str, str]]:
     """Returns the owner of an item as a header, and also as a query parameter if the header cannot carry it unchanged.
 
     HTTP strips white space around a header's value, and forbids control characters in it. If a node gets both, it uses
-    the query. Nodes of the first release read only the header.
+    the query.
     """
     owner = whole(owner)
     text = owner.strip("".join(map(chr, range(0x21))))

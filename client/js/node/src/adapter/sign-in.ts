@@ -94,7 +94,7 @@ function withTime<Data extends object>(create: CreateSession<Data>): CreateSessi
 
 /**
  * Creates the item of a login, and reports whether this is the login's first request. Also returns true if the cluster
- * cannot store items, because repeated logins cannot be detected then.
+ * rejects the item, because repeated logins cannot be detected then.
  */
 async function claim(site: Site<any>, name: Name): Promise<boolean> {
   try {
@@ -110,7 +110,7 @@ async function claim(site: Site<any>, name: Name): Promise<boolean> {
 
 /** Handles the error of a call for the item of a login. Throws it only if no node can answer. */
 function continueWithoutItem(site: Site<any>, error: unknown): void {
-  if (!(error instanceof HoldfastError) || (error instanceof UnavailableError && error.code !== "upgrade_pending")) {
+  if (!(error instanceof HoldfastError) || error instanceof UnavailableError) {
     throw error;
   }
   if (error.code === "forbidden") {

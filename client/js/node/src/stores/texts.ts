@@ -153,8 +153,8 @@ export class Texts {
     return all;
   }
 
-  /** Deletes all texts in one step. Returns false, and deletes nothing, if the node is too old for that. */
-  deleteAll(): Promise<boolean> {
+  /** Deletes all texts in one step. */
+  deleteAll(): Promise<void> {
     return this.#items.deleteAll();
   }
 
@@ -168,9 +168,8 @@ export class Texts {
   /** Like `names`, but also yields the texts. */
   async *all(owner?: string): AsyncGenerator<Listed<Text>[], void> {
     for await (const { keys, values } of this.#pages(owner, "true")) {
-      const items = values?.map(itemOf) ?? (await Promise.all(keys.map((key) => this.#items.get(key, this.#reading))));
-      const listed = (keys as Name[]).map(async (name, i) => items[i] && { name, found: await this.#open(name, items[i]) });
-      yield (await Promise.all(listed)).filter((one) => !!one);
+      const listed = (keys as Name[]).map(async (name, i) => ({ name, found: await this.#open(name, itemOf(values![i]!)) }));
+      yield await Promise.all(listed);
     }
   }
 

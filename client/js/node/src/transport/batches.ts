@@ -32,7 +32,7 @@ interface Result {
 const mostCalls = 64;
 const mostCharacters = 60_000;
 
-/** Milliseconds in which a node gets only single calls after it has rejected a batch. It may be upgraded by then. */
+/** Milliseconds in which a node gets only single calls after it has rejected a batch. */
 const restTime = 60_000;
 
 /** The status of a local read that would have delayed its batch, for example because a miss must ask the leader. */

@@ -1,4 +1,3 @@
-import { Holdfast } from "@holdfast/node";
 import { HoldfastStore, type HoldfastStoreOptions } from "@holdfast/node/express-session";
 import { createTwin, type Twin } from "@holdfast/node/testing";
 import type { SessionData } from "express-session";
@@ -19,8 +18,8 @@ const redisWith = (exists: number | string) => ({
 });
 const emptyRedis = redisWith(1);
 
-function open(options: HoldfastStoreOptions = {}, fetch: typeof globalThis.fetch = twin.fetch): HoldfastStore {
-  return new HoldfastStore({ holdfast: new Holdfast({ fetch, key: twin.key }), ...options });
+function open(options: HoldfastStoreOptions = {}): HoldfastStore {
+  return new HoldfastStore({ holdfast: twin, ...options });
 }
 
 const sessionOf = (user: string): SessionData => ({ user, cookie: { originalMaxAge: null } }) as SessionData;
@@ -53,25 +52,6 @@ test("the export counts each session that it can't copy", async () => {
   ]);
 });
 
-/** Returns a store that calls `happen` between listing its sessions and reading them. */
-function afterListing(happen: () => void): HoldfastStore {
-  let isFirst = true;
-  return open({}, async (url, init) => {
-    const response = await twin.fetch(String(url).replace("values=true", ""), init); // older nodes list only the keys
-    if (isFirst) {
-      happen();
-    }
-    isFirst = false;
-    return response;
-  });
-}
-
-test("a session that expires during the export is neither copied nor counted", async () => {
-  await open({ ttl: 60 }).set("a", sessionOf("ada"));
-  await open().set("b", sessionOf("bob"));
-  expect(await afterListing(() => twin.advance(hour)).exportToRedis(emptyRedis)).toEqual({ exported: 1, failed: [] });
-});
-
 test.each([0, "0"])("the export fails if Redis evicts a session, and EXISTS returns %j", async (missing) => {
   await open().set("a", sessionOf("ada"));
   const result = open().exportToRedis(redisWith(missing), "it's:");
@@ -101,7 +81,8 @@ test("the export fails as a whole if Holdfast or Redis does", async () => {
   await open().set("a", sessionOf("ada"));
   const full = { call: async (command: string) => (command === "SCAN" ? ["0", []] : Promise.reject(new Error("OOM"))) };
   await expect(open().exportToRedis(full)).rejects.toThrow("OOM");
-  await expect(afterListing(() => (twin.outage = true)).exportToRedis(emptyRedis)).rejects.toMatchObject({ status: 503 });
+  twin.outage = true;
+  await expect(open().exportToRedis(emptyRedis)).rejects.toMatchObject({ status: 503 });
 });
 
 test("the export rejects old sessions on any page, a key prefix, and an empty store", async () => {
