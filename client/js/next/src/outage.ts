@@ -5,8 +5,11 @@ import { configuredBasePath } from "./return-path.js";
 
 type Asked = Request | IncomingMessage;
 
-/** What has failed: the check before a handler, a handler that may have done part of its work, or our own logout. */
-export type Step = "check" | "handler" | "logout";
+/**
+ * What has failed: the check before a handler, a handler that may have done part of its work, or our own logout.
+ * "rejected" is a handler whose call a working node has rejected, for example because its disk is nearly full.
+ */
+export type Step = "check" | "handler" | "rejected" | "logout";
 
 /** Replaces the JSON of a temporary failure with a page, unless a script has sent the request. */
 export const readable = (failure: Response, request: Asked, step: Step): Response =>
@@ -34,8 +37,8 @@ const button = (label: string): string => `<form method="post"><button>${label}<
 function explain(request: Asked, step: Step): string {
   const cause = "Your account cannot be reached just now.";
   if (step === "logout") return `<p>${cause} <b>You may still be logged in.</b></p>${button("Try again")}`;
-  // The timer sends a GET, so it can't repeat a form.
-  if (request.method !== "POST") {
+  // The timer sends a GET, so it can't repeat a form. After a rejection, it would repeat a handler's work for hours.
+  if (request.method !== "POST" && step !== "rejected") {
     return `<meta http-equiv="refresh" content="3"><p>${cause} This page tries again by itself.</p>`;
   }
   const outcome = step === "check" ? "Your request was not processed." : "Your request may not have been completed.";

@@ -1,5 +1,6 @@
 import { createHoldfast } from "@holdfast/next";
 import { createLogin } from "@holdfast/next/oidc";
+import { HoldfastError } from "@holdfast/node";
 import { createTwin } from "@holdfast/node/testing";
 import { NextRequest } from "next/server";
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -60,6 +61,14 @@ test.for(["proxy", "guard", "withSession"] as const)("a link to %s gets a page t
   const page = await ask(route, "GET", navigation);
   expect(page).toMatch(/http-equiv="refresh".*<a href="\/">/);
   expect(page).not.toMatch(/logged in|<form/);
+});
+
+test.for([[507, "disk_low"], [429, "rate_limited"]] as const)("no timer repeats a handler after %i %s", async ([status, code]) => {
+  const route = sessions.withSession(() => Promise.reject(new HoldfastError({ status, code })));
+  const response = await browser.act(() => route(new NextRequest(appUrl, { headers: navigation })));
+  const page = await response.text();
+  expect(page).toContain("Reload this page");
+  expect(page).not.toContain("http-equiv");
 });
 
 test("a guarded API route of the Pages Router sends a page too", async () => {
