@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/api/device"
@@ -287,7 +288,8 @@ func programFilter(wanted string) func(*session.Device) bool {
 		if known < 0 {
 			return hasPart(text, wanted)
 		}
-		return slices.ContainsFunc(strings.Fields(text), func(word string) bool {
+		words := strings.FieldsFunc(text, func(r rune) bool { return !unicode.IsLetter(r) }) // an app may be named Shop-iOS
+		return slices.ContainsFunc(words, func(word string) bool {
 			return strings.EqualFold(word, wellKnown[known]) || strings.EqualFold(word, wanted)
 		})
 	}

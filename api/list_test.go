@@ -84,13 +84,14 @@ func TestList_DeviceIgnoresBorrowedNames(t *testing.T) {
 		"ipad":    "Mozilla/5.0 (iPad; CPU" + webKit + "CriOS/150.0 Mobile/15E148 Safari/604.1",
 		"ledger":  "Ledger/1.0",
 		"mac":     "Mozilla/5.0 (Macintosh; Intel Mac OS X 10_15_7" + blink,
+		"native":  "Harbour-iOS/3.2",
 		"opera":   "Mozilla/5.0 (X11; CrOS x86_64 14541.0.0" + blink + " OPR/120.0",
 	} {
 		n.Login(`{"user_id":"`+user+`"}`, "Holdfast-Client-User-Agent: "+agent)
 	}
 	for device, want := range map[string]string{
 		"Safari": "app", "saf": "app", `"safari",`: "app", "Chrome": "android ipad mac", "Edge": "edge", "Chrome OS": "opera",
-		"Linux": "", "Mac": "mac", "iOS": "app ipad", "Chrome on iPad": "ipad",
+		"Linux": "", "Mac": "mac", "iOS": "app ipad native", "Chrome on iPad": "ipad",
 		"acme": "app", "Pixel 8": "android", "axios/1.7": "axios", "Fire": "fire", "Edg/150": "edge",
 	} {
 		var got []string
