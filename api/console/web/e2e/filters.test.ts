@@ -65,6 +65,19 @@ inChromium('filters on three real nodes', () => {
     await staff.leave()
   })
 
+  test('the audit trail says which users an erasure has skipped', async () => {
+    for (const user_id of ['kim', 'lee']) {
+      for (const tenant_id of ['shop', 'acme']) await ask(first, '/api/sessions/create/', { body: { user_id, tenant_id } })
+    }
+    await ask(first, '/cluster/users/erase/', { body: { user_ids: ['kim', 'lee', 'max'] } })
+    const staff = await arrive('/audit')
+    await staff.page.getByLabel('Filter').fill('user.erase')
+    const rows = (await staff.exported()).slice(1).map((line) => line.split(','))
+    expect(rows).toHaveLength(3)
+    expect(rows.filter((row) => row[7]).map((row) => row[2]).sort()).toEqual(['kim', 'lee'])
+    await staff.leave()
+  })
+
   test('a device has one name in the list, the filter, the export, and the command', async () => {
     for (const agent of [iPhone, chrome, `${chrome} Edg/150.0.0.0`, 'curl/8.5.0', '']) await logIn('dana', agent)
     const staff = await arrive('/sessions')

@@ -13,6 +13,19 @@ test('a change that failed is one entry, and a refused attempt stays', () => {
   expect(joined.map(({ id, failure }) => [id, failure])).toEqual([['1', 'quorum_at_risk'], ['2', null], ['4', 'forbidden']])
 })
 
+test('the failure of one user in a list stays with that user', () => {
+  const erased = (target: string, failure: string | null = null) => entry('1', { action: 'user.erase', target, failure })
+  const joined = joinFailures([erased('ada'), erased('bob'), erased('ada', 'invalid_request')])
+  expect(joined.map(({ target, failure }) => [target, failure])).toEqual([['ada', 'invalid_request'], ['bob', null]])
+})
+
+test.each([
+  ['Ticket #4711', true], ['Refund (4711).', true], ['See "4711"', true], ['[4711] refund', true], ['#47110', false], ['ada#4711', false],
+])('the filter 4711 and the reason %j', (reason, found) => {
+  expect(matches(entry('1', { details: { reason } }), '4711')).toBe(found)
+  expect(matches(entry('1', { details: { reason } }), reason)).toBe(true)
+})
+
 test.each([['ops n2', true], ['DRAINED', true], ['force', true], ['node.drain', true], ['ops n3', false], ['n', false], ['192.0.2', false], ['drain 192.0.2.1,', true], ['force: true', true], ['force: ops', false], ['\u00d3ps\u00a0n\u200b2', true]])('the filter %j', (filter, found) => {
   expect(matches(entry('1'), filter)).toBe(found)
 })

@@ -44,13 +44,14 @@ export function joinFailures(entries: AuditEntry[]): AuditEntry[] {
   const begun = new Map<string, AuditEntry>()
   const joined: AuditEntry[] = []
   for (const entry of entries) {
-    const first = entry.failure && begun.get(`${entry.request_id} ${entry.action}`)
+    const change = `${entry.request_id} ${entry.action} ${entry.target}` // one request can erase many users
+    const first = entry.failure && begun.get(change)
     if (first) {
       first.failure = entry.failure
       continue
     }
     const kept = { ...entry }
-    if (entry.request_id) begun.set(`${entry.request_id} ${entry.action}`, kept)
+    if (entry.request_id) begun.set(change, kept)
     joined.push(kept)
   }
   return joined
@@ -142,11 +143,12 @@ export function isAbout(entry: AuditEntry, person: Person): boolean {
 export function matches(entry: AuditEntry, filter: string): boolean {
   const { action, target, actor, ip, failure } = entry
   const user = userOf(entry)?.user
-  const text = ' ' + simplify([
+  const text = simplify([
     action, action.replace(/[._]/g, ' '), describeAction(action), target, actorOf(entry), actor.key, ip, failure, describeDetails(entry), user && `user: ${user}`,
   ].join(' '))
   return (simplify(filter).match(/\S+: \S+|\S+/g) ?? []).every((word) => text.includes(` ${word} `) || text.includes(` ${word}: `))
 }
 
-/** Removes case, accents, invisible characters, and the punctuation after words. */
-const simplify = (text: string): string => text.normalize('NFKD').replace(/[\u0300-\u036f\p{Cf}]/gu, '').toLowerCase().replace(/[,;.]*(\s+|$)/g, ' ')
+/** Removes case, accents, invisible characters, and the punctuation around words: 4711 finds "(#4711)". */
+const simplify = (text: string): string =>
+  ` ${text} `.normalize('NFKD').replace(/[\u0300-\u036f\p{Cf}]/gu, '').toLowerCase().replace(/[,;.)\]"'”]*\s+[#(["'“]*/g, ' ')
