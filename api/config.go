@@ -124,16 +124,16 @@ func (c Config) Validate() error {
 		fault("tls: no certificate is configured")
 	}
 	_, hosts := parseEach("hosts", c.Hosts, parseHost)
-	_, trusted := parseEach("trusted-origins", c.TrustedOrigins, parseOrigin)
-	_, cors := parseEach("cors-origins", c.CORSOrigins, parseOrigin)
+	_, trusted := parseEach("trusted-origins", c.TrustedOrigins, request.NormalizeOrigin)
+	_, cors := parseEach("cors-origins", c.CORSOrigins, request.NormalizeOrigin)
 	return errors.Join(append(faults, hosts, trusted, cors, c.Cookie.Validate(c.InsecureCookies))...)
 }
 
 // normalise converts hosts and origins to the form that clients send. Validate must have succeeded.
 func (c *Config) normalise() {
 	c.Hosts, _ = parseEach("", c.Hosts, parseHost)
-	c.TrustedOrigins, _ = parseEach("", c.TrustedOrigins, parseOrigin)
-	c.CORSOrigins, _ = parseEach("", c.CORSOrigins, parseOrigin)
+	c.TrustedOrigins, _ = parseEach("", c.TrustedOrigins, request.NormalizeOrigin)
+	c.CORSOrigins, _ = parseEach("", c.CORSOrigins, request.NormalizeOrigin)
 }
 
 func (c *Config) setDefaults() {

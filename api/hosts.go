@@ -32,28 +32,8 @@ func (s *Server) checkHost(r *http.Request) error {
 	return session.ErrMisdirectedRequest.With("the request's target names another host")
 }
 
-// Unused returns an error for each host and origin that no request can name, such as a pattern. Each error begins with the
-// name of the setting.
-//
-// Validate accepts these entries, because the first release did: a node must start with its old settings after an upgrade.
-func (c Config) Unused() error {
-	_, hosts := parseEach("hosts", c.Hosts, normaliseHost)
-	_, trusted := parseEach("trusted-origins", c.TrustedOrigins, request.NormalizeOrigin)
-	_, cors := parseEach("cors-origins", c.CORSOrigins, request.NormalizeOrigin)
-	return errors.Join(hosts, trusted, cors)
-}
-
-// parseHost returns an entry of --hosts in the form that clients send, or unchanged if no client can send it.
+// parseHost returns "name" or "name:port" in the form that clients send.
 func parseHost(text string) (string, error) {
-	host, err := normaliseHost(text)
-	if err != nil && text != "" {
-		return text, nil
-	}
-	return host, err
-}
-
-// normaliseHost returns "name" or "name:port" in the form that clients send.
-func normaliseHost(text string) (string, error) {
 	name, port := request.SplitHost(text)
 	if port == "" {
 		return request.ParseHostName(text)
@@ -66,16 +46,6 @@ func normaliseHost(text string) (string, error) {
 		name = "[" + name + "]"
 	}
 	return name + ":" + port, err
-}
-
-// parseOrigin returns an origin in the form that browsers send, or unchanged if it has the form of an origin but no browser
-// can send it.
-func parseOrigin(text string) (string, error) {
-	origin, err := request.NormalizeOrigin(text)
-	if err != nil && http.NewCrossOriginProtection().AddTrustedOrigin(text) == nil {
-		return text, nil
-	}
-	return origin, err
 }
 
 // corsMaxAge is how many seconds a browser may cache the response to a preflight request.

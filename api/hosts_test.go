@@ -2,7 +2,6 @@ package api_test
 
 import (
 	"crypto/rand"
-	"slices"
 	"strings"
 	"testing"
 
@@ -14,6 +13,12 @@ import (
 func TestConfig_RejectsMalformedOrigins(t *testing.T) {
 	for text, want := range map[string]string{
 		"*":                            "patterns are not supported",
+		"https://*.example.com":        "patterns are not supported",
+		"https://u@a.example":          "without a user, a path or a query",
+		"https://a.example:0":          "the port must be",
+		"https://a.example:99999":      "the port must be",
+		"https://:80":                  "must be a host name",
+		"https://ü_b.example":          "idna",
 		"app.example.com":              "must be scheme://host[:port]",
 		"https://app.example.com/shop": "without a user, a path or a query",
 		"https://a b.example":          "must be",
@@ -30,27 +35,12 @@ func TestConfig_RejectsMalformedOrigins(t *testing.T) {
 	}
 }
 
-func TestConfig_ReportsUnusedHostsAndOrigins(t *testing.T) {
-	for _, c := range []struct {
-		setting string
-		cfg     api.Config
-	}{
-		{"hosts", api.Config{Hosts: []string{"https://a.example", "a.example/", "*.example.com", "a b", "a:http", "ü_b.example"}}},
-		{"trusted-origins", api.Config{CallConfig: api.CallConfig{TrustedOrigins: []string{"https://*.example.com", "https://u@a.example", "https://a.example:0", "https://:80", "https://ü_b.example"}}}},
-		{"cors-origins", api.Config{CallConfig: api.CallConfig{CORSOrigins: []string{"https://a.example:99999", "https://ü_b.example"}}}},
-	} {
-		c.cfg.NodeID = "n1"
-		for _, entry := range slices.Concat(c.cfg.Hosts, c.cfg.TrustedOrigins, c.cfg.CORSOrigins) {
-			if err := c.cfg.Unused(); err == nil || !strings.Contains(err.Error(), c.setting+` "`+entry+`": `) {
-				t.Errorf("%s %q is not named: %v", c.setting, entry, err)
-			}
+func TestConfig_RejectsMalformedHosts(t *testing.T) {
+	for _, text := range []string{"https://a.example", "a.example/", "*.example.com", "a b", "a:http", "ü_b.example", ""} {
+		cfg := api.Config{CallConfig: api.CallConfig{NodeID: "n1"}, Hosts: []string{text}}
+		if err := cfg.Validate(); err == nil || !strings.HasPrefix(err.Error(), `hosts "`+text+`": `) {
+			t.Errorf("%q: %v", text, err)
 		}
-		if _, err := api.New(c.cfg, NewMemory(t).Services(), &FixedCluster{}); err != nil {
-			t.Errorf("%s: a server does not start with them: %v", c.setting, err)
-		}
-	}
-	if err := (api.Config{Hosts: []string{"a.example"}, CallConfig: api.CallConfig{TrustedOrigins: []string{"capacitor://localhost"}}}).Unused(); err != nil {
-		t.Error(err)
 	}
 }
 

@@ -94,7 +94,7 @@ func TestParseOrigin_NormalizesLikeBrowsers(t *testing.T) {
 		"chrome-extension://abcdefgh/": "chrome-extension://abcdefgh",
 		"app://.":                      "app://.",
 	} {
-		if got, err := parseOrigin(text); got != want || err != nil {
+		if got, err := request.NormalizeOrigin(text); got != want || err != nil {
 			t.Errorf("%s is read as %q, %v", text, got, err)
 		}
 	}

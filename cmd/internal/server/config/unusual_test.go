@@ -31,12 +31,6 @@ func TestParse_StartsWithUnusualValues(t *testing.T) {
 		"jwt-issuer: https://id.example\njwt-audience: shop\njwt-tenant-claim: org, team": `jwt-tenant-claim "org, team" is compared literally`,
 		"jwt-issuer: 'https://id.example/ # main'\njwt-audience: shop":                    "",
 		"snapshot-dir: $BACKUPS/holdfast":                                                 `snapshot-dir "$BACKUPS/holdfast" is used as it is`,
-		"trusted-origins: https://*.example.com":                                          `trusted-origins "https://*.example.com": patterns are not supported`,
-		"trusted-origins: https://u@a.example":                                            `trusted-origins "https://u@a.example": `,
-		"cors-origins: https://a.example:0":                                               `cors-origins "https://a.example:0": the port must be`,
-		"hosts: '*.example.com'":                                                          `hosts "*.example.com": must be a host name`,
-		"hosts: https://a.example":                                                        `hosts "https://a.example": `,
-		"hosts: 'a:http'":                                                                 `hosts "a:http": `,
 		"join: [a:http, b:1]":                                                             `join "a:http": must be HOST:PORT`,
 	} {
 		path := filepath.Join(t.TempDir(), "n1.yaml")
