@@ -69,15 +69,12 @@ type journalStart struct {
 
 func (a journalStart) encode() []byte {
 	b := binary.BigEndian.AppendUint64(nil, a.id)
-	if a.id == 0 {
-		return b // releases up to feature level 3 can read this
-	}
 	return binary.BigEndian.AppendUint64(b, a.number)
 }
 
 func decodeJournalStart(b []byte) (a journalStart, err error) {
 	switch len(b) {
-	case 8:
+	case 8: // stored by an earlier release
 		return journalStart{id: binary.BigEndian.Uint64(b)}, nil
 	case 16:
 		return journalStart{binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])}, nil
