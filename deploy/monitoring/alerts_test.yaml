@@ -823,6 +823,10 @@ tests:
         values: '0+600x20'
       - series: 'holdfast_http_requests_total{job="holdfast", instance="n1", code="503", route="/api/sessions/current/"}'
         values: '0+60x20'
+      - series: 'holdfast_http_rate_limited_total{job="holdfast", instance="n1", limit="key_downloads"}'
+        values: '0x20'
+      - series: 'holdfast_http_event_streams_rejected_total{job="holdfast", instance="n1"}'
+        values: '0x20'
     alert_rule_test:
       - eval_time: 15m
         alertname: HoldfastErrors
@@ -843,6 +847,8 @@ tests:
         values: '0+60000x20'
       - series: 'holdfast_http_event_streams_rejected_total{job="holdfast", instance="n1"}'
         values: '0+60000x20'
+      - series: 'holdfast_http_rate_limited_total{job="holdfast", instance="n1", limit="key_downloads"}'
+        values: '0x20'
     alert_rule_test:
       - eval_time: 15m
         alertname: HoldfastErrors
@@ -869,6 +875,10 @@ tests:
         values: '0+90x20'
       - series: 'holdfast_http_requests_total{job="holdfast-quiet", instance="n1", code="503", route="/api/sessions/current/"}'
         values: '0+0.4x20'
+      - series: 'holdfast_http_rate_limited_total{job="holdfast-quiet", instance="n1", limit="key_downloads"}'
+        values: '0x20'
+      - series: 'holdfast_http_event_streams_rejected_total{job="holdfast-quiet", instance="n1"}'
+        values: '0x20'
     alert_rule_test:
       - eval_time: 15m
         alertname: HoldfastErrors
