@@ -31,7 +31,7 @@ func (b *bench) startCluster(ctx context.Context, sessions int, cfg harness.Clus
 		return nil, err
 	}
 	cfg.Bin, cfg.Dir, cfg.Size = cmp.Or(cfg.Bin, b.bin), dir, nodeCount
-	cfg.Env = []string{"HOLDFAST_WRITABLE_KEYS=" + load.PatchedKeys} // older binaries would reject the flag
+	cfg.Args = append([]string{"--writable-keys", load.PatchedKeys}, cfg.Args...)
 	if cfg.Sites == nil {
 		if cfg.Sites, err = harness.OnLoopback(dir, nodeCount); err != nil {
 			return nil, err

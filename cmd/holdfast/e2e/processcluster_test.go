@@ -88,8 +88,8 @@ func newProcesses(t *testing.T, cfg harness.ClusterConfig) *processCluster {
 	if t.Name() != mainProcessTest {
 		needed.Time(t)
 	}
-	cfg.Bin, cfg.Env = program, []string{"HOLDFAST_WRITABLE_KEYS=n"} // older releases would reject the flag
-	cfg.Dir, cfg.Args = t.TempDir(), append([]string{"--insecure-cookies", "--drain-wait", "0s", "--disk-timeout", "1m"}, cfg.Args...)
+	cfg.Bin, cfg.Dir = program, t.TempDir()
+	cfg.Args = append([]string{"--insecure-cookies", "--drain-wait", "0s", "--disk-timeout", "1m", "--writable-keys", "n"}, cfg.Args...)
 	c := &processCluster{t: t}
 	var err error
 	if c.Cluster, err = harness.NewCluster(t.Context(), &c.children, cfg); err != nil {

@@ -28,7 +28,6 @@ type ClusterConfig struct {
 	Dir  string // directory for keys, logs and data; the caller removes it
 	Size int
 	Args []string // additional flags for every node
-	Env  []string // additional environment variables for every node
 	// RedisNamespace opens the Redis port of every node. Cluster.Redis is its password, and this namespace is database 0.
 	RedisNamespace string
 	// Sites holds the addresses and directories of the nodes, at least Size of them. If it is empty, StartCluster uses free

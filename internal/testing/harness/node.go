@@ -38,7 +38,7 @@ func (n *Node) Start() error {
 	defer log.Close() // the child has a descriptor of its own
 	line := slices.Concat(n.Within, []string{cmp.Or(n.Bin, n.cluster.cfg.Bin)}, n.args, n.Args)
 	cmd := exec.Command(line[0], line[1:]...)
-	cmd.Stderr, cmd.Env = log, slices.Concat(cmd.Environ(), n.cluster.cfg.Env, n.Env)
+	cmd.Stderr, cmd.Env = log, append(cmd.Environ(), n.Env...)
 	process, err := n.cluster.children.Run(cmd)
 	if err != nil {
 		return err

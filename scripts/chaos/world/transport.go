@@ -220,7 +220,7 @@ var outcomes = map[string]history.Outcome{
 	"version_conflict": history.Conflict,
 	"no_leader":        history.Rejected, "stale_node": history.Rejected, "draining": history.Rejected,
 	"overloaded": history.Rejected, "disk_low": history.Rejected, "rate_limited": history.Rejected,
-	"upgrade_pending": history.Rejected, // returned until all nodes of a new cluster have reported support for items
+	"upgrade_pending": history.Rejected, // returned until the leader of a new cluster has raised its feature level
 	"outcome_unknown": history.Unknown,
 }
 

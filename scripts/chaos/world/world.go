@@ -93,9 +93,8 @@ func Open(ctx context.Context, cfg Config, to *history.Recorder) (*World, error)
 		return nil, errors.Join(err, w.Close())
 	}
 	nodes := harness.ClusterConfig{Bin: cfg.Bin, Dir: cfg.Dir, Size: cfg.Size, Args: cfg.Args, Sites: sites}
-	nodes.Env = []string{"HOLDFAST_WRITABLE_KEYS=n"}
 	nodes.RedisNamespace = redisNamespace
-	nodes.Args = slices.Concat(nodes.Args, forwardAuthArgs)
+	nodes.Args = slices.Concat(nodes.Args, forwardAuthArgs, []string{"--writable-keys", "n"})
 	cluster, err := harness.StartCluster(ctx, &w.children, nodes)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("start %d nodes: %w", cfg.Size, err), w.Close())
