@@ -51,7 +51,7 @@ func TestRescue_NamesNextStep(t *testing.T) {
 			"cp -a /data/n5 /data/n5-copy-2-11", "holdfast recover --data-dir /data/n5 --confirm n5:2:11", "Stop n3 (h-n3):",
 		}, ""},
 		{"a survivor on another machine", lost(survivor{id: "n5", place: "n5", term: 3, index: 4}, runs("n3", 2, 9)), []string{"continue with n5", "--data-dir DATA_DIR --confirm n5:3:4"}, ""},
-		{"a release that does not tell the end of its log", lost(runs("n3", 2, 9), runs("n5", 0, 0)), []string{"n5 may have newer data than the others", "it runs\nan old release", "rescue --data-dir DATA_DIR"}, "holdfast recover"},
+		{"a survivor that does not tell the end of its log", lost(runs("n3", 2, 9), runs("n5", 0, 0)), []string{"n5 may have newer data than the others", "rescue --data-dir DATA_DIR"}, "holdfast recover"},
 		{"data that cannot be used", lost(survivor{id: "n3", fault: "bad"}), []string{"n3 cannot be used: bad", "Restore a backup"}, "holdfast recover"},
 		{"a network that is cut", apart, []string{"The majority is not lost: 3 of 5 voters are running", "holdfast doctor --addr x"}, "holdfast recover"},
 		{"a survivor that hangs", hangs, []string{"3 of 5 voters are down: n1, n2, n4.", "n5 may have newer data", "the other nodes cannot reach it", "Restart it"}, "holdfast recover"},

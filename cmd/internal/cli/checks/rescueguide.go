@@ -167,8 +167,8 @@ func (g *guide) recoverBest(startable, missing, mute []string) {
 	g.listSurvivors()
 	usable := slices.DeleteFunc(slices.Clone(g.found), func(s survivor) bool { return s.fault != "" })
 	if len(mute) > 0 {
-		g.say("\n%s may have newer data than the others, but does not report the end of its log: the other nodes cannot reach it, or it runs\n"+
-			"an old release. Restart it. If that does not help, stop it, run this on its machine, and add the --survivor that it prints:", strings.Join(mute, " or "))
+		g.say("\n%s may have newer data than the others, but does not report the end of its log: the other nodes cannot reach it.\n"+
+			"Restart it. If that does not help, stop it, run this on its machine, and add the --survivor that it prints:", strings.Join(mute, " or "))
 		g.run(examineCommand)
 		return
 	}
