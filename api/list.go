@@ -239,7 +239,7 @@ func (s *Server) respondWithPage(c *request.Call, page session.Page, access sess
 	if page.SearchedTo != 0 {
 		body = appendTime(append(body, `,"searched_to":`...), page.SearchedTo)
 	}
-	if page.Filtered { // even if it is 0, because clients of 0.19.0 take its absence for an outdated node
+	if page.Filtered { // even if it is 0, because its presence tells clients that the list is a search
 		body = strconv.AppendFloat(append(body, `,"searched_share":`...), page.SearchedShare, 'g', 4, 64)
 	}
 	return c.Respond(http.StatusOK, append(body, "}\n"...))

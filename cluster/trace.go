@@ -7,8 +7,7 @@ import (
 
 // Tracer receives a span for each step that a node takes for a traced request. The context
 // carries the request's own span. That span is not sent to the leader: a batch contains
-// the commands of many requests, and nodes of the first release reject additional data in
-// a batch. The span "forward" shows how long the leader took.
+// the commands of many requests. The span "forward" shows how long the leader took.
 type Tracer interface {
 	// Traced reports whether the request of ctx is traced. It is called several times for each
 	// proposal, and once for each read that waits.

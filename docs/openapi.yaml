@@ -1213,10 +1213,10 @@ paths:
         the sessions at the same moment. If there are more than 256, their events follow over several seconds.
 
         A key without `Holdfast-Session` can log out one person of `/api/people/` with `tenant_id` or `tenant_has_key`. That
-        still blocks all earlier logins of the ID. Below feature level 10, it gets `upgrade_pending` if somebody else has a session.
+        still blocks all earlier logins of the ID.
 
         With a tenant key or a `confined` session, only the user's sessions in that tenant end, one at a time. Login JWTs then stay valid.
-        Any other token or JWT spares the `confined` sessions of other tenants, from feature level 10 on. If there are some, the user's own
+        Any other token or JWT spares the `confined` sessions of other tenants. If there are some, the user's own
         sessions also end one at a time. After 503 `outcome_unknown`, some sessions may be left, so send the request again.
       x-codeSamples:
         - lang: Shell
@@ -1445,7 +1445,7 @@ paths:
                   keys: {type: array, items: {type: string}}
                   values:
                     type: array
-                    description: With `values=true`, the item of each key, in the same order. Older nodes omit this field.
+                    description: With `values=true`, the item of each key, in the same order.
                     items:
                       type: object
                       required: [value, content_type, etag, ttl]
@@ -1540,7 +1540,7 @@ paths:
         Like "log out everywhere", the call returns once no node serves them. If a node has just failed, that takes up to `--max-staleness`.
 
         With `all=true` instead of `owner`, the call deletes every item in the namespace, and doesn't count them. Their linked sessions
-        then end in the background, with the reason `revoke_all`. Older nodes respond with 400.
+        then end in the background, with the reason `revoke_all`.
       x-after: putItem
       x-codeSamples:
         - lang: Shell

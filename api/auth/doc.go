@@ -9,7 +9,7 @@
 // A JSON object of at most 1 MiB. It contains the SHA-256 of each key, not the key itself:
 //
 //	{
-//	  "version": 5,
+//	  "version": 6,
 //	  "keys": [
 //	    {"name": "web", "role": "service", "sha256": "<64 lower-case hex digits>", "created": "2025-01-31T12:00:00Z"},
 //	    {"name": "acme", "role": "service", "tenant": "acme", "namespaces": ["acme"], "sha256": …, "created": …},
@@ -18,8 +18,7 @@
 //	  ]
 //	}
 //
-// The version is the lowest one that supports the keys, so that older releases can read the file: 6 for no_tenant, 5 for no_flush,
-// 4 for the role support, 3 for a tenant, 2 for the role redis, and otherwise 1.
+// Holdfast always writes version 6. It also reads versions 1 to 5, which only lack some roles and fields.
 //
 // A key consists of "hfk_" (role service), "hfo_" (role operator),
 // "hfp_" (role support) or "hfr_" (role redis) and 32 random bytes in unpadded base64url, which URLs hold without escapes.

@@ -28,7 +28,7 @@ type StoredKeys interface {
 type KeyFile struct {
 	Node   string
 	Keys   []ListedKey
-	Silent bool // the member has not responded, or runs an older release
+	Silent bool // the member has not responded
 }
 
 // ListedKey describes a key, without its text.

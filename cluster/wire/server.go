@@ -24,9 +24,8 @@ type QuickHandler func(from string, method uint8, body []byte) ([]byte, bool)
 const maxHandlers = 256
 
 // connsPerPeer is the maximum number of connections from one node. If there is one more, the
-// oldest is closed. A node opens one connection, and a node of an earlier release three. For a
-// while there can be more, because the other node may replace a broken connection before this node
-// notices that it broke.
+// oldest is closed. A node opens one connection. For a while there can be more, because the other
+// node may replace a broken connection before this node notices that it broke.
 const connsPerPeer = 8
 
 // Server responds to calls from other nodes.

@@ -77,8 +77,7 @@ func missing(path string) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-// EnsureRedisKey creates the key for the Redis port if it does not exist. OpenFiles does not create it, because older
-// releases reject a keys file with such a key.
+// EnsureRedisKey creates the key for the Redis port if it does not exist. Only clusters with that port need it.
 func (d Files) EnsureRedisKey() error { return d.ensureKey(auth.RoleRedis, redisNamespaces...) }
 
 // redisNamespaces are the databases that the key for the Redis port opens.

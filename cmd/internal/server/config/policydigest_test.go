@@ -41,7 +41,7 @@ func TestPolicyDigest_DiffersOnlyByPolicy(t *testing.T) {
 	}
 }
 
-// Release 0.19.0 reports these digests.
+// The last release reports these digests, and members compare them during an upgrade.
 func TestPolicyDigest_MatchesReleases(t *testing.T) {
 	for want, args := range map[string][]string{
 		"882295e65b4d05bb": nil,

@@ -27,7 +27,7 @@ type redisPort struct {
 	Addr string `json:"addr"`
 }
 
-// redisPorts are the known addresses of the members' Redis ports. A member of an older release does not respond, and counts as one
+// redisPorts are the known addresses of the members' Redis ports. A member that has never responded counts as one
 // without the port.
 type redisPorts struct {
 	own redisPort

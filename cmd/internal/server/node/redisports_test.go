@@ -10,7 +10,7 @@ func TestRedisPorts_FallsBackToSelfAsMaster(t *testing.T) {
 	ports := newRedisPorts("n1", "n1:6379")
 	ports.learn(redisPort{"n2", "n2:6379"}, true)
 	ports.learn(redisPort{"n3", ""}, true)  // without --redis-addr
-	ports.learn(redisPort{"n4", ""}, false) // an older release, or silent
+	ports.learn(redisPort{"n4", ""}, false) // silent
 	for leader, want := range map[string]string{"": "", "n1": "n1:6379", "n2": "n2:6379", "n3": "n1:6379", "n4": "n1:6379", "n5": ""} {
 		if master, others := ports.find(leader, members); master != want || !slices.Equal(others, []string{"n2:6379"}) {
 			t.Errorf("%q leads: the master is %q, want %q; others %q", leader, master, want, others)
