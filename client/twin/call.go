@@ -33,7 +33,8 @@ type call struct {
 	*http.Request
 	twin     *Twin
 	body     []byte
-	service  bool       // the request has a service key and uses its rights
+	service  bool       // the request has the service key
+	forUser  bool       // a user has chosen the request's data: it has no service key, or the header Holdfast-Authority
 	login    *jwtClaims // claims of a login JWT
 	token    string     // token of the session that the request acts for
 	hasToken bool       // a session token was sent, valid or not
@@ -41,10 +42,10 @@ type call struct {
 }
 
 func (t *Twin) newCall(r *http.Request, body []byte) (*call, error) {
-	c := &call{Request: r, twin: t, body: body}
+	c := &call{Request: r, twin: t, body: body, forUser: true}
 	scheme, credential, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	if scheme == "Bearer" && credential == Key {
-		c.service = r.Header.Get("Holdfast-Authority") != "session"
+		c.service, c.forUser = true, r.Header.Get("Holdfast-Authority") == "session"
 		c.token, c.hasToken = r.Header.Get("Holdfast-Session"), r.Header["Holdfast-Session"] != nil
 		c.client = client{r.Header.Get("Holdfast-Client-IP"), r.Header.Get("Holdfast-Client-User-Agent")}
 		return c, nil
@@ -89,25 +90,63 @@ func (c *call) read(v any) error {
 	return nil
 }
 
+// needToken requires a session token, which may be invalid.
+func (c *call) needToken() error {
+	switch {
+	case c.hasToken:
+		return nil
+	case c.login != nil:
+		return forbidden("This call needs a session token.")
+	}
+	return sessionInvalid()
+}
+
 // session returns the session that the request acts for.
 func (c *call) session() (*session, error) {
-	if c.hasToken {
-		if found := c.twin.sessions.byToken(c.token); found != nil {
-			return found, nil
-		}
+	if found := c.twin.sessions.byToken(c.token); found != nil {
+		return found, nil
 	}
-	return nil, refuse(http.StatusUnauthorized, holdfast.CodeSessionInvalid, "There is no valid session for this request.")
+	return nil, cmp.Or(c.needToken(), sessionInvalid())
+}
+
+// own is like session, but returns nil for a service key without a session token.
+func (c *call) own() (*session, error) {
+	if c.service && !c.hasToken {
+		return nil, nil
+	}
+	return c.session()
+}
+
+// needKey requires the service key.
+func (c *call) needKey() error {
+	const detail = "This call needs a service key: `Authorization: Bearer hfk_…`."
+	switch {
+	case c.service:
+		return nil
+	case c.hasToken || c.login != nil:
+		return forbidden(detail)
+	}
+	return refuse(http.StatusUnauthorized, holdfast.CodeKeyInvalid, detail)
+}
+
+// needLogin requires a login JWT or the service key, which can prove a login.
+func (c *call) needLogin() error {
+	const detail = "This call needs a login JWT or a service key."
+	switch {
+	case c.service || c.login != nil:
+		return nil
+	case c.hasToken:
+		return forbidden(detail)
+	}
+	return loginInvalid(detail)
 }
 
 // needService requires a service key without a session token.
 func (c *call) needService() error {
-	switch {
-	case !c.service:
-		return refuse(http.StatusUnauthorized, holdfast.CodeKeyInvalid, "This call needs a service key: `Authorization: Bearer hfk_…`.")
-	case c.hasToken:
-		return refuse(http.StatusForbidden, holdfast.CodeForbidden, "this call concerns all users: repeat the request without Holdfast-Session")
+	if c.service && c.hasToken {
+		return forbidden("this call concerns all users: repeat the request without Holdfast-Session")
 	}
-	return nil
+	return c.needKey()
 }
 
 // selectSessions returns the user that a call concerns, and the user's live sessions. With a session token or a login
@@ -123,7 +162,9 @@ func (c *call) selectSessions(userID string) (user string, all []*session, curre
 			user = current.UserID
 		}
 	default:
-		user, err = userID, cmp.Or(c.needService(), needUser(userID))
+		if _, err = c.own(); err == nil {
+			user, err = userID, needUser(userID)
+		}
 	}
 	if err == nil && userID != "" && userID != user {
 		err = refuse(http.StatusForbidden, holdfast.CodeForbidden, "the sessions of other users need a service key without Holdfast-Session")
@@ -156,16 +197,19 @@ func (s *sessions) of(user string) []*session {
 	return all
 }
 
-// logOut records that the user has logged out everywhere. All earlier logins are then refused.
-func (s *sessions) logOut(user string) {
-	s.loggedOut[user] = s.log.now()
+// logOut makes check reject the earlier logins of a user, or those named "ISSUER SID" or, without a sid, "ISSUER SUBJECT".
+func (s *sessions) logOut(whose string) {
+	s.loggedOut[whose] = s.log.now()
 }
 
 // check returns an error if the user has logged out everywhere since the login. The login may be older than its JWT, which
 // a refresh token can renew.
 func (s *sessions) check(login *jwtClaims) error {
-	since := min(login.Issued, cmp.Or(login.AuthTime, login.Issued))
-	if out, ok := s.loggedOut[login.Subject]; ok && !time.Unix(since, 0).After(out) {
+	if login == nil {
+		return nil
+	}
+	since := time.Unix(min(login.Issued, cmp.Or(login.AuthTime, login.Issued)), 0)
+	if !since.After(s.loggedOut[login.Subject]) || !since.After(s.loggedOut[login.Issuer+" "+cmp.Or(login.SID, login.Subject)]) {
 		return refuse(http.StatusUnauthorized, holdfast.CodeLoginInvalid, "the user has logged out since: send the user to the login issuer with max_age=0")
 	}
 	return nil
@@ -178,6 +222,18 @@ func refuse(status int, code holdfast.Code, format string, args ...any) *holdfas
 
 func invalid(format string, args ...any) *holdfast.Error {
 	return refuse(http.StatusBadRequest, holdfast.CodeInvalidRequest, format, args...)
+}
+
+func forbidden(detail string) error {
+	return refuse(http.StatusForbidden, holdfast.CodeForbidden, "%s", detail)
+}
+
+func loginInvalid(detail string) error {
+	return refuse(http.StatusUnauthorized, holdfast.CodeLoginInvalid, "%s", detail)
+}
+
+func sessionInvalid() error {
+	return refuse(http.StatusUnauthorized, holdfast.CodeSessionInvalid, "There is no valid session for this request.")
 }
 
 func notFound() error {

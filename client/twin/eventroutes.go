@@ -21,7 +21,7 @@ var eventRoutes = map[string]handler{
 
 func (c *call) followCurrent() (reply, error) {
 	if _, usedUp := c.twin.sessions.lookup(c.token); usedUp {
-		c.hasToken = false // rejects the stream without revoking the session
+		return reply{}, sessionInvalid() // without revoking the session
 	}
 	found, err := c.session()
 	if err != nil {
@@ -53,19 +53,20 @@ func (c *call) allEvents() (reply, error) {
 }
 
 func (c *call) history() (reply, error) {
-	if err := cmp.Or(c.needService(), needUser(c.FormValue("user_id"))); err != nil {
+	limit, err := c.limit(100, 1000)
+	_, noCaller := c.own()
+	user, _, _, foreign := c.selectSessions(c.FormValue("user_id"))
+	if err := cmp.Or(err, noCaller, foreign); err != nil {
 		return reply{}, err
 	}
 	var shown holdfast.UserHistory
-	for _, e := range c.twin.log.after(place{}, eventFilter{UserID: c.FormValue("user_id")}) {
-		if e.Device != nil && (e.Type != holdfast.EventRotated || e.Reason == "step_up") {
+	for _, e := range slices.Backward(c.twin.log.events) {
+		if e.UserID == user && e.Device != nil {
 			shown.Events = append(shown.Events, e.Event)
 		}
 	}
-	slices.Reverse(shown.Events)
-	var err error
-	shown.Events, shown.Next, err = page(c, shown.Events, 100, func(e holdfast.Event) string { return e.ID })
-	return reply{body: shown}, err
+	shown.Events, shown.Next = page(c, shown.Events, limit, func(e holdfast.Event) string { return e.ID })
+	return reply{body: shown}, nil
 }
 
 func (c *call) events(want eventFilter) (reply, error) {
@@ -76,10 +77,11 @@ func (c *call) events(want eventFilter) (reply, error) {
 			return reply{}, err
 		}
 	}
-	part, next, err := page(c, c.twin.log.after(after, want), 100, func(e event) string { return e.ID })
+	limit, err := c.limit(100, 1000)
 	if err != nil {
 		return reply{}, err
 	}
+	part, next := page(c, c.twin.log.after(after, want), limit, func(e event) string { return e.ID })
 	shown := holdfast.EventPage{Events: make([]holdfast.Event, len(part)), Next: next}
 	for i, e := range part {
 		shown.Events[i] = e.Event
@@ -117,7 +119,7 @@ func (s eventSender) send(format string, args ...any) error {
 // follow sends Server-Sent Events until the client disconnects.
 func (c *call) follow(want eventFilter, name func(holdfast.EventType) holdfast.EventType) (reply, error) {
 	after := c.twin.log.end()
-	if text := c.Header.Get("Last-Event-ID"); text != "" {
+	if text := cmp.Or(c.Header.Get("Last-Event-ID"), c.FormValue("after")); text != "" {
 		var err error
 		if after, err = parsePlace(text); err != nil {
 			return reply{}, err

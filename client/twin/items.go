@@ -1,6 +1,7 @@
 package twin
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"strconv"
@@ -50,6 +51,9 @@ var itemRoutes = map[string]handler{
 func withItem(handle func(*call, itemName, *item) (reply, error)) handler {
 	return func(c *call) (reply, error) {
 		if err := c.needService(); err != nil {
+			return reply{}, err
+		}
+		if _, err := c.ttl(); err != nil && c.Header.Get("Holdfast-TTL") != "" {
 			return reply{}, err
 		}
 		name := itemName{c.PathValue("namespace"), c.PathValue("key")}
@@ -143,6 +147,7 @@ func (c *call) putItem(name itemName, before *item) (reply, error) {
 func (c *call) keep(name itemName, before, made *item, ttl time.Duration) int {
 	c.twin.log.write()
 	made.version, made.expires = c.twin.log.index, c.twin.log.now().Add(ttl)
+	made.media = cmp.Or(made.media, "application/octet-stream")
 	c.twin.items[name] = made
 	c.link(name, before, made)
 	if before == nil {
@@ -166,10 +171,12 @@ func (c *call) putItems() (reply, error) {
 	if err := c.read(&wanted); err != nil {
 		return reply{}, err
 	}
+	used := map[string]bool{"": true}
 	for i, one := range wanted.Items {
-		if one.Key == "" || one.TTL < 1 {
-			return reply{}, invalid("item %d of the call must have a key and a ttl of at least one second", i+1)
+		if used[one.Key] || one.TTL < 1 {
+			return reply{}, invalid("item %d of the call must have a key of its own and a ttl of at least one second", i+1)
 		}
+		used[one.Key] = true
 		if err := checkValue(one.Value); err != nil {
 			return reply{}, err
 		}
@@ -259,10 +266,11 @@ func (c *call) listItems() (reply, error) {
 	if err := c.needService(); err != nil {
 		return reply{}, err
 	}
-	part, next, err := page(c, c.keys(c.FormValue("owner")), 50, func(key string) string { return key })
+	limit, err := c.limit(50, 200)
 	if err != nil {
 		return reply{}, err
 	}
+	part, next := page(c, c.keys(c.FormValue("owner")), limit, func(key string) string { return key })
 	body := map[string]any{"keys": part}
 	if c.FormValue("values") == "true" {
 		values := make([]map[string]any, len(part))
@@ -290,9 +298,12 @@ func (c *call) deleteOwned() (reply, error) {
 		return reply{}, invalid("nothing was deleted: send either the parameter owner or all=true")
 	}
 	c.twin.log.write()
-	keys := c.keys(owner)
+	keys, reason := c.keys(owner), "everywhere"
+	if all {
+		reason = "revoke_all"
+	}
 	for _, key := range keys {
-		c.removeItem(itemName{c.PathValue("namespace"), key}, "everywhere")
+		c.removeItem(itemName{c.PathValue("namespace"), key}, reason)
 	}
 	if all {
 		return reply{body: map[string]any{"index": c.twin.log.index}}, nil

@@ -1,6 +1,7 @@
 package twin
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"strings"
@@ -35,8 +36,11 @@ func (c *call) move(name itemName, there, made *item, ttl time.Duration) (reply,
 		return reply{}, conflict()
 	case at != from: // another request has moved the login first
 		c.keep(name, nil, made, ttl)
-		if first := before.session; first.UserID == made.session.UserID && !hasProfile(login) {
-			made.session.Email, made.session.Name = first.Email, first.Name
+		if first := before.session; first.UserID == made.session.UserID {
+			made.session.Auth = cmp.Or(made.session.Auth, first.Auth)
+			if !hasProfile(login) {
+				made.session.Email, made.session.Name = first.Email, first.Name
+			}
 		}
 	case id != "":
 		c.keep(name, before, made, ttl)
@@ -88,7 +92,14 @@ func (c *call) link(name itemName, before, made *item) {
 		c.twin.sessions.end(before.session, holdfast.EventRevoked, "replaced")
 	}
 	if made.session == nil && user != "" {
-		made.session = c.twin.sessions.create(&newSession{UserID: user, Data: map[string]any{}, store: name.namespace}, c.client, nil)
+		want := &newSession{UserID: user, Data: map[string]any{}, store: name.namespace}
+		if before != nil && before.owner == made.owner && before.session == nil {
+			want.why = "adopted"
+		}
+		made.session = c.twin.sessions.create(want, c.client, nil)
+	}
+	if made.session != nil && login.Get("iss") != "" {
+		made.session.Auth = holdfast.Auth{Issuer: login.Get("iss"), Subject: login.Get("sub"), SID: login.Get("sid")}
 	}
 	if made.session != nil && hasProfile(login) {
 		made.session.Email, made.session.Name = profileField(login.Get("email")), profileField(login.Get("name"))

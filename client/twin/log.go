@@ -62,8 +62,8 @@ func (l *eventLog) record(what holdfast.EventType, about *session, reason string
 	if about.Impersonator != nil {
 		impersonator = &holdfast.Impersonator{UserID: about.Impersonator.UserID}
 	}
-	var device *holdfast.Device
-	if what != holdfast.EventUpdated && what != holdfast.EventRefreshed {
+	var device *holdfast.Device // only the events of a user's history have one
+	if about.UserID != "" && what != holdfast.EventUpdated && what != holdfast.EventRefreshed && (what != holdfast.EventRotated || reason != "") {
 		last := about.Device
 		device = &last
 	}

@@ -20,8 +20,8 @@ type providerTokens struct {
 
 // backendSession returns the session of a request that needs a service key and the user's own token.
 func (c *call) backendSession() (*session, error) {
-	if !c.service {
-		return nil, refuse(http.StatusForbidden, holdfast.CodeForbidden, "This call needs a service key.")
+	if err := c.needKey(); err != nil {
+		return nil, err
 	}
 	found, err := c.session()
 	if err != nil {
@@ -60,5 +60,9 @@ func (c *call) accessToken() (reply, error) {
 	if expired {
 		p.AccessToken, p.since = hex.EncodeToString(random(16)), now
 	}
-	return reply{body: holdfast.ProviderTokens{AccessToken: p.AccessToken}}, nil
+	body := map[string]any{"access_token": p.AccessToken, "expires_at": nil}
+	if p.ExpiresIn > 0 {
+		body["expires_at"] = p.since.Add(time.Duration(p.ExpiresIn) * time.Second)
+	}
+	return reply{body: body}, nil
 }

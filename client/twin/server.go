@@ -1,6 +1,7 @@
 package twin
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
@@ -42,9 +43,7 @@ func (t *Twin) newRoutes() *http.ServeMux {
 			mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { t.serve(w, r, handle) })
 		}
 	}
-	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		t.serve(w, r, func(*call) (reply, error) { return reply{}, notFound() })
-	})
+	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) { t.serve(w, r, nil) }) // checkSupported rejects the call
 	return mux
 }
 
@@ -88,6 +87,9 @@ func (t *Twin) answer(r *http.Request, body []byte, handle handler) (reply, erro
 	if t.outage {
 		return reply{}, refuse(http.StatusServiceUnavailable, holdfast.CodeNoLeader, "the twin simulates an outage")
 	}
+	if err := checkSupported(r, body); err != nil {
+		return reply{}, err
+	}
 	c, err := t.newCall(r, body)
 	if err != nil {
 		return reply{}, err
@@ -106,7 +108,7 @@ func problem(e *holdfast.Error) reply {
 // instead of executing the write again.
 func (c *call) once(handle handler) (reply, error) {
 	key := c.Header.Get("Idempotency-Key")
-	if key == "" {
+	if key == "" || c.URL.Path == "/api/backchannel-logout/" {
 		return handle(c)
 	}
 	s := scope{key: key, service: c.service, session: c.token, method: c.Method, path: c.URL.RequestURI()}
@@ -129,19 +131,23 @@ func (c *call) once(handle handler) (reply, error) {
 	return answer, err
 }
 
+// limit returns the size of a page.
+func (c *call) limit(usual, most int) (int, error) {
+	limit, err := strconv.Atoi(cmp.Or(c.FormValue("limit"), strconv.Itoa(usual)))
+	if err != nil || limit < 1 || limit > most {
+		return 0, invalid("the parameter limit must be 1 to %d", most)
+	}
+	return limit, nil
+}
+
 // page returns one page of a list. The second result is the cursor for the following page, or "" if there is none. The
 // cursor is the name of the last entry on the page. The caller passes a function that returns the name of an entry.
-func page[T any](c *call, all []T, limit int, name func(T) string) (part []T, next string, err error) {
-	if text := c.FormValue("limit"); text != "" {
-		if limit, err = strconv.Atoi(text); err != nil || limit < 1 {
-			return nil, "", invalid("the parameter limit must be at least 1")
-		}
-	}
+func page[T any](c *call, all []T, limit int, name func(T) string) (part []T, next string) {
 	if cursor := c.FormValue("cursor"); cursor != "" {
 		all = all[1+slices.IndexFunc(all, func(entry T) bool { return name(entry) == cursor }):]
 	}
 	if len(all) <= limit {
-		return all, "", nil
+		return all, ""
 	}
-	return all[:limit], name(all[limit-1]), nil
+	return all[:limit], name(all[limit-1])
 }

@@ -13,7 +13,8 @@ import (
 
 // sessionRoutes has the handlers for the API calls about sessions. docs/openapi.yaml describes these calls.
 var sessionRoutes = map[string]handler{
-	"GET /readyz":                           func(*call) (reply, error) { return reply{body: map[string]string{"status": "ok"}}, nil },
+	"GET /readyz/{$}":                       (*call).ready,
+	"GET /readyz":                           (*call).ready,
 	"POST /api/sessions/create/{$}":         (*call).create,
 	"GET /api/sessions/current/{$}":         (*call).current,
 	"PATCH /api/sessions/current/{$}":       (*call).patchCurrent,
@@ -31,13 +32,22 @@ var sessionRoutes = map[string]handler{
 	"POST /api/backchannel-logout/{$}":      (*call).backchannelLogout,
 }
 
-func (c *call) show(one, current *session) reply {
-	shown := c.twin.sessions.show(one, current)
-	if former := one.former(c.token); former != nil && one == current {
-		shown.Auth = *former
-		shown.Auth.SID = ""
+func (*call) ready() (reply, error) { return reply{body: map[string]string{"status": "ok"}}, nil }
+
+// show returns the response with a session, and with its token if that's new.
+func (c *call) show(one, current *session, newToken string) reply {
+	body := map[string]any{"session": c.twin.sessions.show(one, current, cmp.Or(newToken, c.token))}
+	if newToken != "" {
+		body["token"] = newToken
 	}
-	return reply{body: map[string]any{"session": shown}}
+	return reply{header: map[string]string{"ETag": etag(one.Version)}, body: body}
+}
+
+// showNew returns the response with a session that the call has created.
+func (c *call) showNew(one, current *session) reply {
+	shown := c.show(one, current, one.newest().text)
+	shown.status = http.StatusCreated
+	return shown
 }
 
 // newSession is the body of a create request.
@@ -59,11 +69,18 @@ type newSession struct {
 	idle, absolute time.Duration
 	impersonator   *holdfast.Impersonator
 	store          string
+	why            string // the reason in the event
 }
 
-func (n *newSession) timeouts() error {
-	n.absolute = 24 * time.Hour
-	for text, into := range map[string]*time.Duration{n.AbsoluteTimeout: &n.absolute, n.IdleTimeout: &n.idle} {
+// The default timeouts.
+const (
+	usualIdle     = time.Hour
+	usualAbsolute = day
+	day           = 24 * time.Hour
+)
+
+func (n *newSession) parseTimeouts() error {
+	for into, text := range map[*time.Duration]string{&n.absolute: n.AbsoluteTimeout, &n.idle: n.IdleTimeout} {
 		if text != "" {
 			d, err := parseDuration(text)
 			if err != nil || d <= 0 {
@@ -72,44 +89,47 @@ func (n *newSession) timeouts() error {
 			*into = d
 		}
 	}
-	if n.idle == 0 {
-		n.idle = min(time.Hour, n.absolute)
-	}
+	n.absolute = cmp.Or(n.absolute, usualAbsolute)
+	n.idle = cmp.Or(n.idle, min(usualIdle, n.absolute))
 	return nil
 }
 
+// needsService reports whether the session has something that only a service may choose.
+func (n *newSession) needsService() bool {
+	return n.TenantID+n.App+n.Email+n.Name != "" || len(n.Groups) > 0 || n.Auth != (holdfast.Auth{}) || n.WritableKeys != nil ||
+		n.idle > usualIdle || n.absolute > usualAbsolute
+}
+
 func (c *call) create() (reply, error) {
-	if c.login == nil && !c.service {
-		return reply{}, refuse(http.StatusUnauthorized, holdfast.CodeLoginInvalid, "a session is created with a login JWT or a service key")
-	}
 	want := newSession{Data: map[string]any{}}
-	if err := c.read(&want); err != nil {
+	if err := cmp.Or(c.needLogin(), c.read(&want), want.parseTimeouts()); err != nil {
 		return reply{}, err
-	}
-	if err := want.timeouts(); err != nil {
-		return reply{}, err
-	}
-	if l := c.login; l != nil {
-		if err := c.twin.sessions.check(l); err != nil {
-			return reply{}, err
-		}
-		if err := c.checkWritable(want.Data, nil); err != nil {
-			return reply{}, err
-		}
-		if want.UserID != "" && want.UserID != l.Subject {
-			return reply{}, refuse(http.StatusForbidden, holdfast.CodeForbidden, `the member "user_id" differs from the user of the login JWT`)
-		}
-		want.UserID = l.Subject
-		want.Auth = l.auth()
 	}
 	shown := c.twin.sessions.byToken(c.token)
-	if c.login == nil && shown != nil && shown.UserID != "" && shown.UserID != want.UserID {
-		return reply{}, refuse(http.StatusForbidden, holdfast.CodeForbidden, "with Holdfast-Session, the new session must belong to the user of that session")
+	var own *session
+	switch l := c.login; {
+	case l != nil && want.UserID != "" && want.UserID != l.Subject:
+		return reply{}, forbidden(`the field "user_id" differs from the user of the login JWT`)
+	case l != nil && want.needsService():
+		return reply{}, forbidden("a tenant, auth, a profile, writable_keys, and longer timeouts need a service key")
+	case l != nil:
+		want.UserID, want.Auth = l.Subject, l.auth()
+	case shown != nil && shown.UserID != "" && shown.UserID != want.UserID:
+		return reply{}, forbidden("with Holdfast-Session, the new session must belong to the user of that session")
+	case c.forUser:
+		own = shown
+	}
+	if err := c.checkStart(own, &want); err != nil {
+		return reply{}, err
+	}
+	if want.idle > min(want.absolute, 90*day) || want.absolute > 400*day {
+		return reply{}, invalid("idle_timeout must be at most 90d and absolute_timeout, which is 24h by default, and at most 400d")
+	}
+	if err := cmp.Or(c.twin.sessions.check(c.login), c.refuseImpersonator(shown)); err != nil {
+		return reply{}, err
 	}
 	created := c.twin.sessions.create(&want, c.client, shown)
-	return reply{status: http.StatusCreated, body: map[string]any{
-		"token": created.newest().text, "session": c.twin.sessions.show(created, created),
-	}}, nil
+	return c.showNew(created, created), nil
 }
 
 func (c *call) current() (reply, error) {
@@ -120,30 +140,7 @@ func (c *call) current() (reply, error) {
 	if c.Header.Get("Holdfast-Touch") != "no" {
 		c.twin.sessions.touch(found, c.client)
 	}
-	return c.show(found, found), nil
-}
-
-// checkWritable rejects changes of fields that are closed to users, unless a service makes them outside an impersonation.
-// Config.WritableKeys never binds a service.
-func (c *call) checkWritable(patch map[string]any, own *session) error {
-	config := c.twin.config
-	for key := range patch {
-		listed := c.service || slices.Contains(config.WritableKeys, key) || slices.Contains(config.WritableKeys, "*")
-		if own != nil && own.WritableKeys != nil {
-			listed = slices.Contains(own.WritableKeys, key)
-		}
-		if listed && !slices.Contains(config.ProtectedKeys, key) {
-			continue
-		}
-		if !c.service {
-			return refuse(http.StatusForbidden, holdfast.CodeProtectedKey, "only a service key may change the field %q: users may "+
-				"change only unprotected fields in the session's WritableKeys or, if it has none, in twin.Config.WritableKeys", key)
-		}
-		if err := c.refuseImpersonator(own); err != nil {
-			return err
-		}
-	}
-	return nil
+	return c.show(found, found, ""), nil
 }
 
 func (c *call) patchCurrent() (reply, error) {
@@ -157,30 +154,40 @@ func (c *call) patchCurrent() (reply, error) {
 	return c.patch(found, found)
 }
 
+func (c *call) checkVersion(one *session) error {
+	if !c.matches(etag(one.Version), `"`+one.ID+"."+strconv.FormatUint(one.Version, 10)+`"`) {
+		return conflict()
+	}
+	return nil
+}
+
 func (c *call) patch(one, current *session) (reply, error) {
 	var patch map[string]any
 	if err := c.read(&patch); err != nil {
 		return reply{}, err
 	}
-	if err := c.checkWritable(patch, current); err != nil {
+	if err := cmp.Or(c.checkPatch(current, patch, current.writable()), c.checkVersion(one)); err != nil {
 		return reply{}, err
 	}
-	if !c.matches(etag(one.Version), `"`+one.ID+"."+strconv.FormatUint(one.Version, 10)+`"`) {
-		return reply{}, conflict()
-	}
 	c.twin.sessions.patch([]*session{one}, patch)
-	return c.show(one, current), nil
+	return c.show(one, current, ""), nil
 }
 
 func (c *call) patchUser() (reply, error) {
-	if err := cmp.Or(c.needService(), needUser(c.FormValue("user_id"))); err != nil {
-		return reply{}, err
-	}
 	var patch map[string]any
-	if err := c.read(&patch); err != nil {
+	if err := cmp.Or(c.needKey(), needUser(c.FormValue("user_id")), c.read(&patch)); err != nil {
 		return reply{}, err
 	}
-	all := c.twin.sessions.of(c.FormValue("user_id"))
+	own, err := c.own()
+	_, all, _, foreign := c.selectSessions(c.FormValue("user_id"))
+	if err := cmp.Or(err, c.checkPatch(own, patch, own.writable()), foreign); err != nil {
+		return reply{}, err
+	}
+	for _, each := range all {
+		if err := c.checkPatch(own, patch, each.WritableKeys); err != nil {
+			return reply{}, err
+		}
+	}
 	c.twin.sessions.patch(all, patch)
 	return reply{body: map[string]any{"updated": len(all), "index": c.twin.log.index}}, nil
 }
@@ -194,17 +201,11 @@ func (c *call) refresh() (reply, error) {
 	if err := c.read(&want); err != nil {
 		return reply{}, err
 	}
-	body := map[string]any{}
-	if token := c.twin.sessions.refresh(found, c.token, want.Rotate, c.client); token != "" {
-		body["token"] = token
-	}
-	body["session"] = c.twin.sessions.show(found, found)
-	return reply{body: body}, nil
+	return c.show(found, found, c.twin.sessions.refresh(found, c.token, want.Rotate, c.client)), nil
 }
 
 func (c *call) logOut() (reply, error) {
-	if !c.hasToken {
-		_, err := c.session()
+	if err := c.needToken(); err != nil {
 		return reply{}, err
 	}
 	if found := c.twin.sessions.byToken(c.token); found != nil {
@@ -221,11 +222,11 @@ func (c *call) logOutEverywhere() (reply, error) {
 	if err := c.read(&want); err != nil {
 		return reply{}, err
 	}
-	user, all, current, err := c.selectSessions(want.UserID)
-	if err != nil {
-		return reply{}, err
+	if want.KeepCurrent && !c.hasToken && (c.service || c.login != nil) {
+		return reply{}, invalid(`the field "keep_current" needs a session token`)
 	}
-	if err := c.refuseImpersonator(current); err != nil {
+	user, all, current, err := c.selectSessions(want.UserID)
+	if err := cmp.Or(c.refuseImpersonator(c.twin.sessions.byToken(c.token)), err); err != nil {
 		return reply{}, err
 	}
 	var ending []*session
@@ -247,10 +248,8 @@ func (c *call) logOutEverywhere() (reply, error) {
 // the second result is nil. If the caller has no access to the session in the path, byID returns the same error as for
 // an unknown id.
 func (c *call) byID() (one, own *session, err error) {
-	if c.hasToken || !c.service {
-		if own, err = c.session(); err != nil {
-			return nil, nil, err
-		}
+	if own, err = c.own(); err != nil {
+		return nil, nil, err
 	}
 	one = c.twin.sessions.find(func(each *session) bool { return each.ID == c.PathValue("id") })
 	if one == nil || own != nil && one != own && (own.UserID == "" || one.UserID != own.UserID) {
@@ -264,10 +263,17 @@ func (c *call) named() (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	return c.show(one, own), nil
+	return c.show(one, own, ""), nil
 }
 
 func (c *call) patchNamed() (reply, error) {
+	var want map[string]any
+	if err := c.read(&want); err != nil {
+		return reply{}, err
+	}
+	if _, there := want["label"]; c.hasToken && (!there || len(want) > 1) {
+		return reply{}, invalid("with a session token, only the label can be changed")
+	}
 	one, own, err := c.byID()
 	if err != nil {
 		return reply{}, err
@@ -275,13 +281,15 @@ func (c *call) patchNamed() (reply, error) {
 	if own == nil {
 		return c.patch(one, nil)
 	}
-	var want struct{ Label string }
-	if err := c.read(&want); err != nil {
+	if err := c.checkVersion(one); err != nil {
 		return reply{}, err
 	}
 	c.twin.log.write()
-	one.Device.Label = want.Label
-	return c.show(one, own), nil
+	if label, _ := want["label"].(string); label != one.Device.Label {
+		one.Device.Label = label
+		c.twin.log.record(holdfast.EventUpdated, one, "")
+	}
+	return c.show(one, own, ""), nil
 }
 
 func (c *call) revokeNamed() (reply, error) {
@@ -289,27 +297,30 @@ func (c *call) revokeNamed() (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
+	reason := "logout"
 	if one != own {
 		if err := c.refuseImpersonator(own); err != nil {
 			return reply{}, err
 		}
+		reason = "revoked"
 	}
-	c.twin.sessions.revoke([]*session{one}, "revoked")
+	c.twin.sessions.revoke([]*session{one}, reason)
 	return reply{status: http.StatusNoContent}, nil
 }
 
 func (c *call) list() (reply, error) {
+	limit, err := c.limit(50, 200)
+	if err != nil {
+		return reply{}, err
+	}
 	_, all, current, err := c.selectSessions(c.FormValue("user_id"))
 	if err != nil {
 		return reply{}, err
 	}
-	part, next, err := page(c, all, 50, func(s *session) string { return s.ID })
-	if err != nil {
-		return reply{}, err
-	}
+	part, next := page(c, all, limit, func(s *session) string { return s.ID })
 	shown := make([]*holdfast.Session, len(part))
 	for i, each := range part {
-		shown[i] = c.twin.sessions.show(each, current)
+		shown[i] = c.twin.sessions.show(each, current, c.token)
 	}
 	return reply{body: holdfast.SessionPage{Sessions: shown, Next: next}}, nil
 }
@@ -331,7 +342,7 @@ func (c *call) introspect() (reply, error) {
 			if want.Touch {
 				c.twin.sessions.touch(found, client{})
 			}
-			results[i] = holdfast.Introspection{Active: true, Session: c.twin.sessions.show(found, nil)}
+			results[i] = holdfast.Introspection{Active: true, Session: c.twin.sessions.show(found, nil, token)}
 		}
 	}
 	return reply{body: map[string]any{"results": results}}, nil
@@ -346,18 +357,29 @@ func (c *call) backchannelLogout() (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
+	if slices.Contains(c.twin.usedLogoutTokens, form.Get("logout_token")) {
+		return reply{body: map[string]any{"revoked": 0, "index": c.twin.log.index}}, nil
+	}
+	c.twin.usedLogoutTokens = append(c.twin.usedLogoutTokens, form.Get("logout_token"))
 	var ending []*session
-	for _, each := range c.twin.sessions.live() {
+	for _, each := range slices.Backward(c.twin.sessions.live()) {
 		named := over.Subject != "" && each.Auth.Subject == over.Subject
 		if over.SID != "" && each.Auth.SID != "" {
-			named = each.Auth.SID == over.SID
+			named = each.Auth.SID == over.SID && (named || over.Subject == "")
 		}
-		if named && each.Auth.Issuer == over.Issuer {
+		until := c.twin.log.now().Add(30 * time.Second) // later logins stay
+		if each.Auth.Method == "jwt" {
+			until = time.Unix(over.Issued, 0)
+		}
+		if named && each.Auth.Issuer == over.Issuer && !each.Auth.Time.After(until) {
 			ending = append(ending, each)
 		}
 	}
 	if over.SID == "" {
 		c.twin.sessions.logOut(over.Subject)
+	} else {
+		c.twin.sessions.logOut(over.Issuer + " " + over.SID)
+		c.twin.sessions.logOut(over.Issuer + " " + over.Subject)
 	}
 	c.twin.sessions.revoke(ending, "provider")
 	return reply{body: map[string]any{"revoked": len(ending), "index": c.twin.log.index}}, nil

@@ -1,10 +1,13 @@
 package twin
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"reflect"
 	"slices"
 	"time"
 
@@ -110,7 +113,7 @@ func (s *sessions) end(gone *session, how holdfast.EventType, why string) {
 	s.log.record(how, gone, why)
 	for _, each := range slices.Clone(s.all) {
 		if each.Impersonator != nil && each.Impersonator.SessionID == gone.ID {
-			s.end(each, holdfast.EventRevoked, "impersonation_ended")
+			s.end(each, holdfast.EventRevoked, "impersonator")
 		}
 	}
 }
@@ -128,32 +131,34 @@ func (s *sessions) create(want *newSession, from client, replaced *session) *ses
 	now := s.log.now()
 	id := append(binary.BigEndian.AppendUint64(nil, uint64(now.UnixMilli())<<16)[:6], random(10)...) // a UUID of version 7
 	id[6], id[8] = id[6]&0x0f|0x70, id[8]&0x3f|0x80
+	slices.Sort(want.WritableKeys)
 	created := &session{data: want.Data, idle: want.idle}
 	created.Session = holdfast.Session{
 		ID:     fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:]),
 		UserID: want.UserID, TenantID: want.TenantID, Version: 1, Auth: want.Auth,
 		CreatedAt: now, UpdatedAt: now, LastActiveAt: now, AbsoluteExpiresAt: now.Add(want.absolute),
 		Device:       holdfast.Device{IP: from.ip, UserAgent: from.agent, Name: from.agent, FirstIP: from.ip},
-		Impersonator: want.impersonator, WritableKeys: want.WritableKeys, Remember: want.Remember, Store: want.store,
+		Impersonator: want.impersonator, WritableKeys: slices.Compact(want.WritableKeys), Remember: want.Remember, Store: want.store,
 		App: want.App, Email: want.Email, Name: want.Name, Groups: slices.Compact(slices.Sorted(slices.Values(want.Groups))),
 	}
 	created.addToken(now)
 	s.log.write()
 	if replaced != nil {
 		if replaced.UserID == "" {
-			carried := make(map[string]any)
+			data := make(map[string]any)
 			for _, key := range want.Carry {
 				if value, ok := replaced.data[key]; ok {
-					carried[key] = value
+					data[key] = value
 				}
 			}
-			created.data = mergePatch(carried, created.data)
+			maps.Copy(data, created.data)
+			created.data = data
 		}
 		s.end(replaced, holdfast.EventRevoked, "replaced")
 	}
 	s.all = slices.Insert(s.all, 0, created)
 	s.counts.Created++
-	s.log.record(holdfast.EventCreated, created, "")
+	s.log.record(holdfast.EventCreated, created, want.why)
 	return created
 }
 
@@ -161,7 +166,11 @@ func (s *sessions) create(want *newSession, from client, replaced *session) *ses
 func (s *sessions) patch(all []*session, patch map[string]any) {
 	s.log.write()
 	for _, each := range all {
-		each.data = mergePatch(each.data, patch)
+		data := mergePatch(each.data, patch)
+		if reflect.DeepEqual(data, each.data) {
+			continue
+		}
+		each.data = data
 		each.Version++
 		each.UpdatedAt = s.log.now()
 		s.log.record(holdfast.EventUpdated, each, "")
@@ -183,24 +192,27 @@ func (s *sessions) touch(active *session, from client) {
 // be exchanged.
 func (s *sessions) refresh(active *session, shown string, rotate bool, from client) string {
 	s.log.write()
+	now, newest := s.log.now(), active.newest()
+	switch {
+	case rotate && active.former(shown) != nil:
+		return ""
+	case rotate && shown != newest.text:
+		return newest.text
+	}
 	s.touch(active, from)
-	rotate = rotate && active.former(shown) == nil && active.Impersonator == nil
-	now := s.log.now()
-	how := holdfast.EventRefreshed
-	if rotate && !now.Before(active.newest().since.Add(grace)) {
-		active.addToken(now)
-		how = holdfast.EventRotated
+	if !rotate || now.Before(newest.since.Add(grace)) {
+		s.log.record(holdfast.EventRefreshed, active, "")
+		return ""
 	}
-	s.log.record(how, active, "")
-	if newest := active.newest().text; rotate && newest != shown {
-		return newest
-	}
-	return ""
+	active.addToken(now)
+	s.log.record(holdfast.EventRotated, active, "")
+	return active.newest().text
 }
 
-// show returns a session in the form of the API.
-func (s *sessions) show(one, current *session) *holdfast.Session {
+// show returns a session in the form of the API, with the login that the request's token shows.
+func (s *sessions) show(one, current *session, token string) *holdfast.Session {
 	shown := one.Session
+	shown.Auth = *cmp.Or(one.former(token), &one.Auth)
 	shown.Data, _ = json.Marshal(one.data) // cannot fail: the data was decoded from JSON
 	shown.IdleExpiresAt, shown.ExpiresAt = one.expires(), one.expires()
 	shown.ExpiresIn = int(shown.ExpiresAt.Sub(s.log.now()) / time.Second)

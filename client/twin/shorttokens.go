@@ -5,7 +5,6 @@ import (
 	"crypto/elliptic"
 	"crypto/rand"
 	"encoding/base64"
-	"slices"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -16,8 +15,9 @@ import (
 const signingKeyID = "twin"
 
 var tokenRoutes = map[string]handler{
-	"POST /api/tokens/{$}":       (*call).createShortToken,
-	"GET /.well-known/jwks.json": (*call).tokenKeys,
+	"POST /api/tokens/{$}":           (*call).createShortToken,
+	"GET /.well-known/jwks.json":     (*call).tokenKeys,
+	"GET /.well-known/jwks.json/{$}": (*call).tokenKeys,
 }
 
 func newSigningKey() *ecdsa.PrivateKey {
@@ -40,10 +40,6 @@ func (c *call) tokenKeys() (reply, error) {
 }
 
 func (c *call) createShortToken() (reply, error) {
-	found, err := c.session()
-	if err != nil {
-		return reply{}, err
-	}
 	var want struct {
 		Audience, Lifetime string
 		Claims             []string
@@ -56,15 +52,22 @@ func (c *call) createShortToken() (reply, error) {
 	}
 	lifetime := 5 * time.Minute
 	if want.Lifetime != "" {
+		var err error
 		if lifetime, err = parseDuration(want.Lifetime); err != nil || lifetime < 10*time.Second || lifetime > 10*time.Minute {
 			return reply{}, invalid(`the member "lifetime" must be a duration from 10s to 10m`)
 		}
 	}
-	data := make(map[string]any)
 	for _, key := range want.Claims {
-		if !slices.Contains(c.twin.config.ProtectedKeys, key) {
+		if !c.twin.config.protects(key) {
 			return reply{}, invalid("claims may only name protected keys of the data, and %q is none (--protected-keys)", key)
 		}
+	}
+	found, err := c.session()
+	if err != nil {
+		return reply{}, err
+	}
+	data := make(map[string]any)
+	for _, key := range want.Claims {
 		if value, ok := found.data[key]; ok {
 			data[key] = value
 		}
@@ -79,7 +82,7 @@ func (c *call) createShortToken() (reply, error) {
 		"jti": base64.RawURLEncoding.EncodeToString(random(16)), "sid": found.ID,
 	}
 	found.describe(claims, c.token)
-	if len(data) > 0 {
+	if want.Claims != nil {
 		claims["data"] = data
 	}
 	unsigned := jwt.NewWithClaims(jwt.SigningMethodES256, claims)

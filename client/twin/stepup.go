@@ -1,6 +1,7 @@
 package twin
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"time"
@@ -19,45 +20,61 @@ func (l *jwtClaims) auth() holdfast.Auth {
 
 // stepUp replaces the login of a session by a newer one of the same user.
 func (c *call) stepUp() (reply, error) {
-	if c.login == nil && !c.service {
-		return reply{}, refuse(http.StatusUnauthorized, holdfast.CodeLoginInvalid, "a step-up needs a login JWT or a service key")
-	}
-	if c.login != nil {
-		c.token, c.hasToken = c.Header.Get("Holdfast-Session"), true
-	}
-	found, err := c.session()
-	if err != nil {
-		return reply{}, err
-	}
-	if err := c.refuseImpersonator(found); err != nil {
-		return reply{}, err
-	}
 	var want struct{ Auth holdfast.Auth }
-	if err := c.read(&want); err != nil {
+	if err := cmp.Or(c.needLogin(), c.read(&want)); err != nil {
 		return reply{}, err
 	}
-	if l := c.login; l != nil {
-		if err := c.twin.sessions.check(l); err != nil {
-			return reply{}, err
-		}
-		if l.Subject != found.UserID {
-			return reply{}, refuse(http.StatusUnauthorized, holdfast.CodeLoginInvalid, "the login JWT is for another user than the session")
-		}
-		want.Auth = l.auth()
-	} else if want.Auth.Time.IsZero() {
+	c.token = c.Header.Get("Holdfast-Session") // also with a login JWT
+	switch {
+	case c.token == "":
+		return reply{}, sessionInvalid()
+	case c.login != nil && c.login.AuthTime == 0:
+		return reply{}, loginInvalid("the login JWT has no claim auth_time")
+	case c.login != nil:
+		want.Auth = c.login.auth()
+	case want.Auth.Time.IsZero():
 		return reply{}, invalid(`the member "auth.time" is missing: it says when the user has logged in again`)
 	}
-	if !want.Auth.Time.After(found.Auth.Time) {
-		return reply{}, refuse(http.StatusUnauthorized, holdfast.CodeLoginInvalid, "the user has not authenticated since the session's last login")
+	found := c.twin.sessions.byToken(c.token)
+	if found == nil {
+		return reply{}, sessionInvalid()
 	}
-	former := found.Auth
+	if c.login != nil && c.login.Subject != found.UserID {
+		return reply{}, loginInvalid("the login JWT is for another user than the session")
+	}
+	if err := cmp.Or(c.twin.sessions.check(c.login), c.refuseImpersonator(found)); err != nil {
+		return reply{}, err
+	}
+	former, now := found.Auth, c.twin.log.now()
+	auth, sameSubject := renewed(former, want.Auth)
+	switch {
+	case found.UserID == "":
+		return reply{}, invalid("the session is anonymous, so it has no login to renew")
+	case !sameSubject:
+		return reply{}, loginInvalid("the login has another subject than the session")
+	case auth == former && found.former(c.token) != nil && c.token == found.tokens[len(found.tokens)-2].text: // a double click
+		return c.show(found, found, found.newest().text), nil
+	case !auth.Time.After(former.Time):
+		return reply{}, loginInvalid("the user has not authenticated since the session's last login")
+	case auth.Time.After(now.Add(time.Minute)):
+		return reply{}, loginInvalid("auth.time lies in the future")
+	}
 	found.tokens[len(found.tokens)-1].former = &former
-	found.Auth = want.Auth
-	found.addToken(c.twin.log.now())
+	found.Auth, found.LastActiveAt = auth, now
+	found.addToken(now)
 	c.twin.log.write()
-	c.twin.log.record(holdfast.EventRotated, found, "")
-	c.token = found.newest().text
-	return reply{body: map[string]any{"token": c.token, "session": c.twin.sessions.show(found, found)}}, nil
+	c.twin.log.record(holdfast.EventRotated, found, "step_up")
+	return c.show(found, found, found.newest().text), nil
+}
+
+// renewed returns a new login with the old one's issuer, subject, and sid, unless it has its own. It reports false if the
+// issuer has named another subject.
+func renewed(old, next holdfast.Auth) (holdfast.Auth, bool) {
+	if next.Issuer != "" && next.Issuer != old.Issuer && (old.Issuer == "" || next.Subject != "" || next.SID != "") {
+		return next, true
+	}
+	next.Issuer, next.Subject, next.SID = old.Issuer, cmp.Or(next.Subject, old.Subject), cmp.Or(next.SID, old.SID)
+	return next, old.Subject == "" || next.Subject == old.Subject
 }
 
 // former returns the login that a token still shows, or nil. After a step-up, this is the previous login for tokens from
@@ -79,48 +96,38 @@ const longestImpersonation = time.Hour
 
 // impersonate creates a session in which a staff member acts for another user.
 func (c *call) impersonate() (reply, error) {
-	if !c.service {
-		return reply{}, refuse(http.StatusUnauthorized, holdfast.CodeKeyInvalid, "This call needs a service key: `Authorization: Bearer hfk_…`.")
-	}
-	staff, err := c.session()
-	if err != nil {
-		return reply{}, err
-	}
-	if err := c.refuseImpersonator(staff); err != nil {
-		return reply{}, err
-	}
 	want := struct {
-		UserID       string `json:"user_id"`
-		Reason       string
-		TenantID     string `json:"tenant_id"`
-		Data         map[string]any
-		Lifetime     string
-		WritableKeys []string `json:"writable_keys"`
-	}{Data: map[string]any{}}
-	if err := c.read(&want); err != nil {
+		newSession
+		Reason, Lifetime string
+	}{newSession: newSession{Data: map[string]any{}}}
+	if err := cmp.Or(c.needKey(), c.read(&want)); err != nil {
 		return reply{}, err
 	}
+	lifetime, err := parseDuration(cmp.Or(want.Lifetime, "1h"))
 	switch {
+	case !c.hasToken:
+		return reply{}, invalid("the header Holdfast-Session is missing")
 	case want.Reason == "" || len(want.Reason) > 256:
 		return reply{}, invalid(`the member "reason" must have 1 to 256 bytes`)
 	case want.UserID == "":
 		return reply{}, invalid(`the member "user_id" is missing`)
-	case staff.UserID == "" || staff.UserID == want.UserID:
-		return reply{}, refuse(http.StatusForbidden, holdfast.CodeForbidden, "a session can only be used for another user, by a session that has a user")
+	case err != nil || lifetime <= 0 || lifetime > longestImpersonation:
+		return reply{}, invalid(`the member "lifetime" must be a duration of at most 1h`)
 	}
-	lifetime := longestImpersonation
-	if want.Lifetime != "" {
-		if lifetime, err = parseDuration(want.Lifetime); err != nil || lifetime <= 0 || lifetime > longestImpersonation {
-			return reply{}, invalid(`the member "lifetime" must be a duration of at most 1h`)
-		}
+	staff, err := c.session()
+	if err := cmp.Or(err, c.refuseImpersonator(staff), c.checkStart(staff, &want.newSession)); err != nil {
+		return reply{}, err
 	}
-	created := c.twin.sessions.create(&newSession{
-		UserID: want.UserID, TenantID: want.TenantID, Data: want.Data, idle: lifetime, absolute: lifetime, WritableKeys: want.WritableKeys,
-		impersonator: &holdfast.Impersonator{UserID: staff.UserID, SessionID: staff.ID, Reason: want.Reason},
-	}, c.client, nil)
-	return reply{status: http.StatusCreated, body: map[string]any{
-		"token": created.newest().text, "session": c.twin.sessions.show(created, nil),
-	}}, nil
+	if staff.UserID == "" || staff.UserID == want.UserID {
+		return reply{}, invalid("a session can only be used for another user, by a session that has a user")
+	}
+	want.idle, want.absolute = lifetime, lifetime
+	want.impersonator = &holdfast.Impersonator{UserID: staff.UserID, SessionID: staff.ID, Reason: want.Reason}
+	created := c.twin.sessions.create(&want.newSession, c.client, nil)
+	if created.AbsoluteExpiresAt.After(staff.AbsoluteExpiresAt) {
+		created.AbsoluteExpiresAt = staff.AbsoluteExpiresAt
+	}
+	return c.showNew(created, nil), nil
 }
 
 // refuseImpersonator returns an error if a staff member uses the session in the name of its user.

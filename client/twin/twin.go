@@ -3,8 +3,8 @@
 //	cluster := twin.New(twin.Config{})
 //	hf := cluster.Client()
 //
-// It passes the same tests as real nodes. In addition, tests can advance its clock and simulate outages. It opens no
-// port and works in testing/synctest bubbles.
+// It responds like a real node, and rejects the calls that it doesn't support, which docs/testing.md lists. Tests can
+// advance its clock and simulate outages. It opens no port and works in testing/synctest bubbles.
 package twin
 
 import (
@@ -27,7 +27,8 @@ type Config struct {
 	// WritableKeys are the only top-level keys of session data that users may change in sessions without a list of their
 	// own, like --writable-keys. Default: none. "*" stands for all but ProtectedKeys.
 	WritableKeys []string
-	// ProtectedKeys are the top-level keys of session data that only callers with a service key may change.
+	// ProtectedKeys are the top-level keys of session data that only callers with a service key may change. "name*"
+	// matches a prefix.
 	ProtectedKeys []string
 }
 
@@ -44,6 +45,8 @@ type Twin struct {
 	sessions sessions
 	items    map[itemName]*item
 	writes   map[scope]written
+
+	usedLogoutTokens []string
 }
 
 // New returns an empty cluster.

@@ -16,19 +16,21 @@ import { Guarded } from "./process.js";
 const startTime = 60_000;
 
 export interface ClusterOptions {
+  /** The number of nodes, at most three. Default: three. */
+  nodes?: number;
   /** Returns additional flags for a node. */
   args?: (node: Place) => string[];
   /** The first of the ports of 127.0.0.1 that the nodes use. Default: free ports of an address that no other test uses. */
   port?: number;
 }
 
-/** Starts a new cluster of three nodes, and waits until all nodes are ready. The caller must stop it. */
+/** Starts a new cluster, and waits until all nodes are ready. The caller must stop it. */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
   const bin = process.env["HOLDFAST_BIN"] ?? fileURLToPath(new URL("../../../bin/holdfast", import.meta.url));
   if (!existsSync(bin)) {
     throw new Error(`${bin} does not exist: run make build first`);
   }
-  const cluster = new Cluster(bin, await places(options.port), options.args);
+  const cluster = new Cluster(bin, (await places(options.port)).slice(0, options.nodes), options.args);
   try {
     cluster.nodes.forEach((node) => node.start());
     await Promise.all(cluster.nodes.map((node) => node.ready()));

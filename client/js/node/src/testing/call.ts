@@ -7,11 +7,10 @@ export class Call {
   readonly url: URL;
   readonly headers: Headers;
   readonly body: Uint8Array;
-  /**
-   * Whether the request has the rights of a service key. The header `Holdfast-Authority: session` gives up these
-   * rights.
-   */
+  /** Whether the request has the service key. */
   readonly service: boolean;
+  /** Whether a user has chosen the request's data: it has no service key, or the header `Holdfast-Authority: session`. */
+  readonly forUser: boolean;
   readonly login: Claims | undefined;
   readonly token: string | undefined;
   readonly client: Client;
@@ -32,7 +31,8 @@ export class Call {
       throw new Refusal(401, "key_invalid", "The key is not in this node's keys file.");
     }
     const keyed = bearer && credential === key;
-    this.service = keyed && this.header("holdfast-authority") !== "session";
+    this.service = keyed;
+    this.forUser = !keyed || this.header("holdfast-authority") === "session";
     this.login = bearer && !keyed ? claims(credential) : undefined;
     this.token =
       scheme === "Session" ? credential : bearer ? (this.header("holdfast-session") ?? undefined) : undefined;
@@ -52,6 +52,15 @@ export class Call {
     return this.url.searchParams.get(name) ?? undefined;
   }
 
+  /** Returns the size of a page. */
+  limit(usual: number, most: number): number {
+    const limit = Number(this.query("limit") ?? usual);
+    if (!Number.isInteger(limit) || limit < 1 || limit > most) {
+      throw invalid(`the parameter limit must be 1 to ${most}`);
+    }
+    return limit;
+  }
+
   json<T>(): T {
     try {
       return JSON.parse(new TextDecoder().decode(this.body) || "{}") as T;
@@ -60,13 +69,26 @@ export class Call {
     }
   }
 
+  /** Throws unless the request has a session token, which may be invalid. */
+  needToken(): string {
+    if (this.token === undefined) {
+      throw this.login ? forbidden("This call needs a session token.") : sessionInvalid();
+    }
+    return this.token;
+  }
+
   /** Returns the session whose token the request contains. Throws if there is none. */
   session(options?: { isStream: boolean }): Kept {
-    const kept = this.token === undefined ? undefined : this.#sessions.byToken(this.token, options);
+    const kept = this.#sessions.byToken(this.needToken(), options);
     if (!kept) {
       throw sessionInvalid();
     }
     return kept;
+  }
+
+  /** Like `session`, but returns undefined for a service key without a session. */
+  own(): Kept | undefined {
+    return this.service && this.token === undefined ? undefined : this.session();
   }
 
   /** Throws if a staff member acts for the user of the request's session. */
@@ -76,11 +98,24 @@ export class Call {
     }
   }
 
+  needKey(): void {
+    if (!this.service) {
+      const detail = "This call needs a service key: `Authorization: Bearer hfk_…`.";
+      throw this.login || this.token !== undefined ? forbidden(detail) : new Refusal(401, "key_invalid", detail);
+    }
+  }
+
+  /** Throws unless the request has a login JWT or a service key, which can prove a login. */
+  needLogin(): void {
+    if (!this.login && !this.service) {
+      const detail = "This call needs a login JWT or a service key.";
+      throw this.token === undefined ? new Refusal(401, "login_invalid", detail) : forbidden(detail);
+    }
+  }
+
   /** Throws unless the request has a service key and no session. */
   alone(): void {
-    if (!this.service) {
-      throw new Refusal(401, "key_invalid", "This call needs a service key: `Authorization: Bearer hfk_…`.");
-    }
+    this.needKey();
     if (this.token !== undefined) {
       throw forbidden("this call concerns all users: repeat the request without Holdfast-Session");
     }
@@ -93,8 +128,8 @@ export class Call {
   user(named: string | undefined): string {
     if (this.login) {
       this.#sessions.checkLogin(this.login);
-    } else if (this.token === undefined) {
-      this.alone();
+    } else if (!this.own() && !named) {
+      throw invalid("user_id is missing");
     }
     const own = this.login?.sub ?? (this.token === undefined ? named : this.session().user_id);
     if (named !== undefined && named !== own) {

@@ -1,7 +1,7 @@
 import type { SessionEvent } from "../types.js";
 import type { Call } from "./call.js";
 import type { Filter, Log } from "./log.js";
-import type { Reply, Route, State } from "./route.js";
+import { page, type Reply, type Route, type State } from "./route.js";
 
 /** The routes for events and statistics, as in docs/openapi.yaml. */
 export function eventRoutes({ log, sessions, items }: State): Route[] {
@@ -17,6 +17,13 @@ export function eventRoutes({ log, sessions, items }: State): Route[] {
       ? follow(log, call, filter, (event) => event.type)
       : list(log, call, filter);
   };
+  const history = (call: Call): Reply => {
+    const limit = call.limit(100, 1000);
+    call.own();
+    const user = call.user(call.query("user_id"));
+    const events = log.events.filter((event) => event.device && event.user_id === user).reverse();
+    return page(call, events, ({ id }) => id, (events) => ({ events, complete_since: null }), limit);
+  };
   const stats = (call: Call): Reply => {
     call.alone();
     const live = sessions.live();
@@ -28,12 +35,13 @@ export function eventRoutes({ log, sessions, items }: State): Route[] {
     ["GET", "/api/sessions/current/events", ofSession],
     ["GET", "/api/sessions/events", ofOwner],
     ["GET", "/api/events", ofAll],
+    ["GET", "/api/history", history],
     ["GET", "/api/stats", stats],
   ];
 }
 
 function list(log: Log, call: Call, filter: Filter): Reply {
-  const limit = Number(call.query("limit") ?? 100);
+  const limit = call.limit(100, 1000);
   const found = log.after(call.query("after") ?? "0-0", filter);
   return { body: { events: found.slice(0, limit), ...(found.length > limit && { next: found[limit - 1]!.id }) } };
 }
@@ -41,7 +49,7 @@ function list(log: Log, call: Call, filter: Filter): Reply {
 /** Streams Server-Sent Events until the client disconnects. Skips events for which `name` returns an empty text. */
 function follow(log: Log, call: Call, filter: Filter, name: (event: SessionEvent) => string): Reply {
   const text = new TextEncoder();
-  const after = call.header("last-event-id") ?? log.end;
+  const after = call.header("last-event-id") ?? call.query("after") ?? log.end;
   const { request } = call; // the stream must keep it, because a garbage-collected request's signal never aborts
   let stop: () => void;
   const body = new ReadableStream<Uint8Array>({

@@ -1,6 +1,6 @@
 /**
- * A Holdfast cluster in memory, for the tests of applications. It passes the same tests as real nodes. In addition,
- * tests can advance its clock and simulate an outage.
+ * A Holdfast cluster in memory, for the tests of applications. It responds like a real node, and rejects the calls
+ * that it doesn't support, which docs/testing.md lists. Tests can advance its clock and simulate an outage.
  */
 import { UnavailableError } from "../errors.js";
 import { Holdfast } from "../holdfast.js";
@@ -12,7 +12,7 @@ export interface TwinOptions {
    * Default: none. `"*"` stands for all but `protectedKeys`.
    */
   writableKeys?: readonly string[];
-  /** The keys of `data` that only a service can change. */
+  /** The keys of `data` that only a service can change. `"name*"` matches a prefix. */
   protectedKeys?: readonly string[];
 }
 

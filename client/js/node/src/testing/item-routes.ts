@@ -32,12 +32,12 @@ export function itemRoutes(items: KeptItems): Route[] {
       return { headers: { ...headers(item), "Content-Type": item.type }, body: item.value };
     }),
     route("PUT", "*/*", (call, name) => {
-      const before = items.check(name, condition(call));
+      const [seconds, before] = [ttl(call), items.check(name, condition(call))];
       const type = call.header("content-type") ?? "application/octet-stream";
       if (call.body.length > mostBytes) {
         throw new Refusal(413, "payload_too_large", `an item holds at most ${mostBytes} bytes`);
       }
-      const [item, moved] = items.links!.put(call, items, name, { value: call.body, type, owner: owner(call) }, ttl(call));
+      const [item, moved] = items.links!.put(call, items, name, { value: call.body, type, owner: owner(call) }, seconds);
       return { status: before ? 200 : 201, headers: { ...headers(item), ...(moved && { "Holdfast-Moved": "true" }) } };
     }),
     route("DELETE", "*/*", (call, name) => {
@@ -46,8 +46,8 @@ export function itemRoutes(items: KeptItems): Route[] {
       return { status: 204 };
     }),
     route("POST", "*/*/touch", (call, name) => {
-      const item = found(items.check(name, condition(call)));
-      items.touch(item, ttl(call));
+      const [seconds, item] = [ttl(call), found(items.check(name, condition(call)))];
+      items.touch(item, seconds);
       items.links?.follow(call, item);
       return { status: 204, headers: headers(item) };
     }),
@@ -57,8 +57,9 @@ export function itemRoutes(items: KeptItems): Route[] {
       return { headers: { "Content-Type": item.type }, body: item.value };
     }),
     route("POST", "*/*/increment", (call, name) => {
+      const seconds = ttl(call);
       items.check(name, condition(call));
-      const item = items.increment(name, call.json<{ by?: number }>().by ?? 1, ttl(call), owner(call));
+      const item = items.increment(name, call.json<{ by?: number }>().by ?? 1, seconds, owner(call));
       return { headers: headers(item), body: { value: Number(new TextDecoder().decode(item.value)) } };
     }),
     route("GET", "*", (call, namespace) => {
@@ -70,6 +71,22 @@ export function itemRoutes(items: KeptItems): Route[] {
       };
       return page(call, keys, (key) => key, (keys) => ({ keys, ...(call.query("values") === "true" && { values: keys.map(valueOf) }) }));
     }),
+    route("POST", "*", (call, namespace) => {
+      const { items: puts = [] } = call.json<{ items?: { key: string; value: string; ttl: number; owner?: string; content_type?: string }[] }>();
+      if (puts.length === 0 || new Set(puts.map(({ key }) => key)).size < puts.length || puts.some(({ key, ttl }) => !key || !(ttl >= 1))) {
+        throw invalid("the call needs items, each with a key of its own and a ttl of at least one second");
+      }
+      const results = puts.map(({ key, value, ttl, owner = null, content_type: type = "application/octet-stream" }) => {
+        const name = `${namespace}/${key}`;
+        if (!items.allows(name, condition(call))) {
+          return { status: 412 };
+        }
+        const status = items.get(name) ? 200 : 201;
+        const bytes = Uint8Array.from(atob(value), (character) => character.charCodeAt(0));
+        return { status, etag: etag(items.links!.put(call, items, name, { value: bytes, type, owner }, ttl)[0]) };
+      });
+      return { body: { results } };
+    }),
     route("DELETE", "*", (call, namespace) => {
       const [owner, all] = [call.query("owner"), call.query("all") === "true"];
       if (all ? owner !== undefined : !owner) {
@@ -77,7 +94,7 @@ export function itemRoutes(items: KeptItems): Route[] {
       }
       const keys = items.keys(namespace, owner ?? null);
       const names = keys.map((key) => `${namespace}/${key}`);
-      names.forEach((name) => items.links?.end(items.get(name), "everywhere"));
+      names.forEach((name) => items.links?.end(items.get(name), all ? "revoke_all" : "everywhere"));
       items.delete(...names);
       return { body: { ...(!all && { deleted: keys.length }), index: 0 } };
     }),

@@ -28,13 +28,18 @@ export class KeptItems {
     return [...this.#kept.keys()].filter((name) => this.get(name)).length;
   }
 
-  /** Returns the item that a write changes. Throws if a precondition does not hold. */
-  check(name: string, { match, noneMatch }: Condition): KeptItem | undefined {
+  /** Reports whether the preconditions of a write hold. */
+  allows(name: string, { match, noneMatch }: Condition): boolean {
     const item = this.get(name);
-    if ((match && !item) || (item && !matches(match, etag(item))) || (noneMatch && item)) {
+    return item ? !noneMatch && matches(match, etag(item)) : !match;
+  }
+
+  /** Returns the item that a write changes. Throws if a precondition does not hold. */
+  check(name: string, condition: Condition): KeptItem | undefined {
+    if (!this.allows(name, condition)) {
       throw versionConflict();
     }
-    return item;
+    return this.get(name);
   }
 
   set(name: string, item: Omit<KeptItem, "version" | "ends">, ttl: number): KeptItem {
@@ -58,7 +63,7 @@ export class KeptItems {
 
   increment(name: string, by: number, ttl: number, owner: string | null): KeptItem {
     const item = this.get(name);
-    const count = item ? Number(new TextDecoder().decode(item.value)) : 0;
+    const count = item ? Number(/^-?\d+$/.exec(new TextDecoder().decode(item.value))?.[0]) : 0;
     if (!Number.isSafeInteger(count + by)) {
       throw invalid("the item's value is not an integer, or is too large");
     }

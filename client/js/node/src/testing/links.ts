@@ -43,7 +43,7 @@ export class Links {
       this.end(before, user ? "replaced" : "logout");
       item.session = user ? this.#sessions.link(store, user, call.client, sameOwner && !before!.session) : undefined;
     }
-    if (item.session && continued?.user_id === user) {
+    if (item.session && !before && continued?.user_id === user) {
       Object.assign(item.session, { auth: continued.auth, choices: continued.choices });
     }
     item.session && update(item.session, login);

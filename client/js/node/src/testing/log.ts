@@ -35,11 +35,15 @@ export class Log {
 
   record(
     type: EventType,
-    of: Pick<SessionEvent, "session_id" | "user_id" | "tenant_id" | "version" | "act">,
+    of: Pick<SessionEvent, "session_id" | "user_id" | "tenant_id" | "version" | "act" | "device">,
     reason: string | null = null,
   ): void {
     const ordinal = this.events.filter(({ id }) => id.startsWith(`${this.#index}-`)).length;
     const event = { id: `${this.#index}-${ordinal}`, type, time: new Date(this.now).toISOString(), ...of, reason };
+    const isInHistory = of.user_id && type !== "updated" && type !== "refreshed" && (type !== "rotated" || reason);
+    if (!isInHistory) {
+      delete event.device;
+    }
     this.events.push(event);
     this.#followers.forEach((tell) => tell(event));
   }

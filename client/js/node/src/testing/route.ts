@@ -1,6 +1,7 @@
 import type { Call } from "./call.js";
 import type { KeptItems } from "./items.js";
 import type { Log } from "./log.js";
+import type { Session } from "../types.js";
 import type { Sessions } from "./sessions.js";
 
 /** The data of the in-memory cluster, which its routes read and change. */
@@ -19,6 +20,13 @@ export interface Reply {
   body?: Body | Promise<Body>;
 }
 
+/** Returns the response with a session, and with its token if that's new. */
+export const withSession = (session: Session, token?: string, status: number = 200): Reply => ({
+  status,
+  headers: { ETag: `"${session.version}"` },
+  body: { token, session },
+});
+
 /** A route. In its path, "*" is any segment, and `answer` receives these segments. A slash at the end is optional. */
 export type Route = [method: string, path: string, answer: (call: Call, ...parts: string[]) => Reply];
 
@@ -28,8 +36,8 @@ export function page<Entry>(
   all: Entry[],
   name: (entry: Entry) => string,
   show: (part: Entry[]) => object,
+  limit: number = call.limit(50, 200),
 ): Reply {
-  const limit = Number(call.query("limit") ?? 50);
   const cursor = call.query("cursor");
   const from = cursor === undefined ? 0 : all.findIndex((entry) => name(entry) === cursor) + 1;
   const part = all.slice(from, from + limit);

@@ -1,14 +1,16 @@
 import { Call } from "./call.js";
 import { eventRoutes } from "./event-routes.js";
+import { Fields } from "./fields.js";
 import { itemRoutes } from "./item-routes.js";
 import { KeptItems } from "./items.js";
 import { Links } from "./links.js";
 import { Log } from "./log.js";
-import { notFound, Refusal } from "./refusal.js";
+import { Refusal } from "./refusal.js";
 import type { Body, Reply, Route, State } from "./route.js";
 import { SessionRoutes } from "./session-routes.js";
 import { Sessions } from "./sessions.js";
 import { stepUpRoutes } from "./step-up-routes.js";
+import { checkSupported, unsupported } from "./supported.js";
 import { tokenRoutes } from "./token-routes.js";
 
 /** The HTTP API of a cluster, in memory. */
@@ -22,11 +24,12 @@ export class Server implements State {
 
   constructor(key: string, writableKeys: readonly string[], protectedKeys: readonly string[]) {
     this.#key = key;
+    const fields = new Fields(writableKeys, protectedKeys);
     this.#routes = [
       ["GET", "/readyz", () => ({ body: { status: "ok" } })],
-      ...new SessionRoutes(this, writableKeys, protectedKeys).routes(),
-      ...stepUpRoutes(this),
-      ...tokenRoutes(this, protectedKeys),
+      ...new SessionRoutes(this, fields).routes(),
+      ...stepUpRoutes(this, fields),
+      ...tokenRoutes(this, fields),
       ...eventRoutes(this),
       ...itemRoutes(this.items),
     ];
@@ -53,10 +56,11 @@ export class Server implements State {
       const pattern = new RegExp(`^${path.replaceAll("*", "([^/]+)")}/?$`);
       const parts = method === call.method && pattern.exec(call.url.pathname);
       if (parts) {
+        checkSupported(call, `${method} ${path}`);
         return answer(call, ...parts.slice(1).map(decodeURIComponent));
       }
     }
-    throw notFound();
+    throw unsupported(`${call.method} ${call.url.pathname}`);
   }
 
   /**
@@ -65,7 +69,7 @@ export class Server implements State {
    */
   #once(call: Call, make: () => Reply): Reply {
     const key = call.header("idempotency-key");
-    if (key === null) {
+    if (key === null || call.url.pathname.startsWith("/api/backchannel-logout")) {
       return make();
     }
     const session = call.url.pathname.includes("/create") ? undefined : call.token;

@@ -1,38 +1,34 @@
 import type { CreateSession } from "../types.js";
 import { authOf, type Call, claims } from "./call.js";
+import type { Fields } from "./fields.js";
 import { matches } from "./items.js";
-import { forbidden, invalid, notFound, Refusal, versionConflict } from "./refusal.js";
-import { page, type Reply, type Route, type State } from "./route.js";
-import type { Kept } from "./sessions.js";
+import { forbidden, invalid, notFound, versionConflict } from "./refusal.js";
+import { page, type Reply, type Route, type State, withSession } from "./route.js";
+import { type Claims, duration, type Kept, timeouts, usualAbsolute, usualIdle } from "./sessions.js";
 
 /** The routes for sessions, as in docs/openapi.yaml. */
 export class SessionRoutes {
   readonly #log: State["log"];
   readonly #sessions: State["sessions"];
-  readonly #writable: readonly string[];
-  readonly #protected: readonly string[];
+  readonly #fields: Fields;
+  readonly #usedLogoutTokens = new Set<string>();
 
-  constructor({ log, sessions }: State, writableKeys: readonly string[], protectedKeys: readonly string[]) {
+  constructor({ log, sessions }: State, fields: Fields) {
     this.#log = log;
     this.#sessions = sessions;
-    this.#writable = writableKeys;
-    this.#protected = protectedKeys;
+    this.#fields = fields;
   }
 
   routes(): Route[] {
     return [
       ["POST", "/api/sessions/create", (call) => this.#create(call)],
       ["GET", "/api/sessions/current", (call) => this.#read(call)],
-      ["PATCH", "/api/sessions/current", (call) => this.#patch(call, call.session())],
+      ["PATCH", "/api/sessions/current", (call) => this.#patch(call)],
       ["DELETE", "/api/sessions/current", (call) => this.#logOut(call)],
       ["POST", "/api/sessions/refresh", (call) => this.#refresh(call)],
       ["POST", "/api/sessions/invalidate-all", (call) => this.#logOutEverywhere(call)],
-      [
-        "GET",
-        "/api/sessions/by-id/*",
-        (call, id) => this.#show(this.#named(call, id!), call.token === undefined ? undefined : call.session()),
-      ],
-      ["PATCH", "/api/sessions/by-id/*", (call, id) => this.#patchNamed(call, this.#named(call, id!))],
+      ["GET", "/api/sessions/by-id/*", (call, id) => this.#show(call, this.#named(call, id!))],
+      ["PATCH", "/api/sessions/by-id/*", (call, id) => this.#patchNamed(call, id!)],
       ["DELETE", "/api/sessions/by-id/*", (call, id) => this.#end(call, this.#named(call, id!))],
       ["GET", "/api/sessions", (call) => this.#list(call)],
       ["PATCH", "/api/sessions", (call) => this.#patchUser(call)],
@@ -41,8 +37,8 @@ export class SessionRoutes {
     ];
   }
 
-  #show(kept: Kept, current?: Kept, token?: string): Reply {
-    return { body: { session: this.#sessions.show(kept, current, token) } };
+  #show(call: Call, kept: Kept, newToken?: string): Reply {
+    return withSession(this.#sessions.show(kept, call.own(), call.token), newToken);
   }
 
   #count(what: string, n: number, more: object = {}): Reply {
@@ -62,7 +58,7 @@ export class SessionRoutes {
 
   /** Returns the session with an id. Throws if the caller has no access to it. */
   #named(call: Call, id: string): Kept {
-    const own = call.service && call.token === undefined ? undefined : call.session();
+    const own = call.own();
     const kept = this.#sessions.byId(id);
     if (!kept || (own && kept !== own && (own.user_id === null || kept.user_id !== own.user_id))) {
       throw notFound();
@@ -70,44 +66,28 @@ export class SessionRoutes {
     return kept;
   }
 
-  /** Throws if a patch changes a field that is closed to users. The general list never binds a service. */
-  #checkWritable(call: Call, patch: object, ownList: readonly string[] | undefined): void {
-    const listed = (key: string): boolean =>
-      ownList?.includes(key) ?? (call.service || this.#writable.includes(key) || this.#writable.includes("*"));
-    const closed = Object.keys(patch).find((key) => !listed(key) || this.#protected.includes(key));
-    if (closed !== undefined) {
-      throw new Refusal(
-        403,
-        call.service ? "impersonated" : "protected_key",
-        `only a service key may change the field ${JSON.stringify(closed)}: users may change only unprotected fields ` +
-          "in the session's writable_keys or, if it has none, in the twin's writableKeys",
-      );
-    }
-  }
-
   #create(call: Call): Reply {
-    if (!call.login && !call.service) {
-      throw new Refusal(401, "login_invalid", "a session is created with a login JWT or a service key");
-    }
+    call.needLogin();
     const body = call.json<CreateSession>();
-    if (call.login) {
-      const { sub: subject = null } = call.login;
-      this.#checkWritable(call, body.data ?? {}, undefined);
-      this.#sessions.checkLogin(call.login);
-      if (body.user_id && body.user_id !== subject) {
-        throw forbidden('the member "user_id" is not the user of the login JWT');
-      }
-      Object.assign(body, {
-        user_id: subject,
-        auth: authOf(call.login),
-      });
+    const { login } = call;
+    [body.idle_timeout, body.absolute_timeout].forEach(duration);
+    if (login) {
+      checkUnprivileged(body, login);
+      Object.assign(body, { user_id: login.sub, auth: authOf(login) });
     }
     const shown = call.token === undefined ? undefined : this.#sessions.byToken(call.token);
-    if (!call.login && shown?.user_id && shown.user_id !== body.user_id) {
+    if (!login && shown?.user_id && shown.user_id !== body.user_id) {
       throw forbidden("with Holdfast-Session, the new session must belong to the user of that session");
     }
+    this.#fields.checkStart(call, call.forUser ? shown : undefined, body);
+    timeouts(body);
+    if (login) {
+      this.#sessions.checkLogin(login);
+    } else {
+      call.checkNotActing();
+    }
     const kept = this.#sessions.create(body, call.client, shown);
-    return { status: 201, body: { token: kept.tokens.at(-1)!.text, session: this.#sessions.show(kept, kept) } };
+    return withSession(this.#sessions.show(kept, kept), kept.tokens.at(-1)!.text, 201);
   }
 
   #read(call: Call): Reply {
@@ -115,36 +95,49 @@ export class SessionRoutes {
     if (call.header("holdfast-touch") !== "no") {
       this.#sessions.touch(kept, call.client);
     }
-    return this.#show(kept, kept, call.token);
+    return this.#show(call, kept);
   }
 
-  #patch(call: Call, kept: Kept): Reply {
+  /** Patches the data of the session with an id, or else of the caller's. */
+  #patch(call: Call, id?: string): Reply {
+    const own = id === undefined ? call.session() : call.own();
     const body = call.json<object>();
-    if (!call.service || (call.token !== undefined && kept.act)) {
-      this.#checkWritable(call, body, kept.choices.writable_keys);
-    }
-    if (!matches(call.header("if-match"), `"${kept.version}"`, `"${kept.id}.${kept.version}"`)) {
-      throw versionConflict();
-    }
+    this.#fields.checkPatch(call, own, body, own?.choices.writable_keys);
+    const kept = own ?? this.#named(call, id!);
+    checkVersion(call, kept);
     this.#sessions.patch([kept], body);
-    if (call.token !== undefined && call.header("holdfast-touch") !== "no") {
+    if (own && call.header("holdfast-touch") !== "no") {
       this.#sessions.touch(kept, call.client);
     }
-    return this.#show(kept, call.token === undefined ? undefined : kept);
+    return this.#show(call, kept);
   }
 
-  #patchNamed(call: Call, kept: Kept): Reply {
+  #patchNamed(call: Call, id: string): Reply {
     if (call.service && call.token === undefined) {
-      return this.#patch(call, kept);
+      return this.#patch(call, id);
     }
-    this.#sessions.label(kept, call.json<{ label: string | null }>().label);
-    return this.#show(kept, call.session());
+    call.needToken();
+    const { label, ...others } = call.json<{ label?: string | null }>();
+    if (label === undefined || Object.keys(others).length > 0) {
+      throw invalid("with a session token, only the label can be changed");
+    }
+    const kept = this.#named(call, id);
+    checkVersion(call, kept);
+    this.#sessions.label(kept, label || null);
+    return this.#show(call, kept);
   }
 
   #patchUser(call: Call): Reply {
-    call.alone();
-    const all = this.#ofUser(call.query("user_id") ?? "");
-    this.#sessions.patch(all, call.json());
+    call.needKey();
+    const [user, body] = [call.query("user_id"), call.json<object>()];
+    if (!user) {
+      throw invalid("the parameter user_id is missing");
+    }
+    const own = call.own();
+    this.#fields.checkPatch(call, own, body, own?.choices.writable_keys);
+    const all = this.#ofUser(call.user(user));
+    all.forEach((kept) => this.#fields.checkPatch(call, own, body, kept.choices.writable_keys));
+    this.#sessions.patch(all, body);
     return this.#count("updated", all.length);
   }
 
@@ -156,18 +149,21 @@ export class SessionRoutes {
       call.json<{ rotate?: boolean }>().rotate ?? false,
       call.client,
     );
-    return { body: { session: this.#sessions.show(kept, kept, call.token), ...(token && { token }) } };
+    return this.#show(call, kept, token);
   }
 
   #logOut(call: Call): Reply {
-    const kept = call.token === undefined ? call.session() : this.#sessions.byToken(call.token);
+    const kept = this.#sessions.byToken(call.needToken());
     this.#sessions.revoke(kept ? [kept] : [], "logout");
     return { status: 204 };
   }
 
   #logOutEverywhere(call: Call): Reply {
-    call.checkNotActing();
     const body = call.json<{ user_id?: string; keep_current?: boolean }>();
+    if (body.keep_current && call.token === undefined && (call.service || call.login)) {
+      throw invalid('the field "keep_current" needs a session token');
+    }
+    call.checkNotActing();
     const { current, user, all } = this.#meant(call, body.user_id);
     const n = this.#sessions.revoke(
       all.filter((kept) => !body.keep_current || kept !== current),
@@ -178,31 +174,37 @@ export class SessionRoutes {
   }
 
   #end(call: Call, kept: Kept): Reply {
-    call.checkNotActing();
-    this.#sessions.revoke([kept], "revoked");
+    const isOwn = kept === call.own();
+    if (!isOwn) {
+      call.checkNotActing();
+    }
+    this.#sessions.revoke([kept], isOwn ? "logout" : "revoked");
     return { status: 204 };
   }
 
   #list(call: Call): Reply {
+    const limit = call.limit(50, 200);
     const { current, all } = this.#meant(call, call.query("user_id"));
     return page(
       call,
       all,
       (kept) => kept.id,
-      (part) => ({ sessions: part.map((kept) => this.#sessions.show(kept, current)) }),
+      (part) => ({ sessions: part.map((kept) => this.#sessions.show(kept, current, call.token)) }),
+      limit,
     );
   }
 
   #introspect(call: Call): Reply {
     call.alone();
-    const found = call.json<{ tokens: string[] }>().tokens.map((token) => this.#sessions.byToken(token));
-    return {
-      body: {
-        results: found.map((kept) =>
-          kept ? { active: true, session: this.#sessions.show(kept, undefined) } : { active: false },
-        ),
-      },
-    };
+    const { tokens, touch } = call.json<{ tokens: string[]; touch?: boolean }>();
+    const results = tokens.map((token) => {
+      const kept = this.#sessions.byToken(token);
+      if (kept && touch) {
+        this.#sessions.touch(kept, { ip: null, agent: null });
+      }
+      return kept ? { active: true, session: this.#sessions.show(kept, undefined, token) } : { active: false };
+    });
+    return { body: { results } };
   }
 
   #backchannelLogout(call: Call): Reply {
@@ -210,13 +212,36 @@ export class SessionRoutes {
     if (!token) {
       throw invalid("the form must have exactly one field logout_token");
     }
-    const { iss, sub, sid } = claims(token);
-    const all = this.#sessions
-      .live()
-      .filter(({ auth }) => auth.issuer === iss && (sid && auth.sid ? auth.sid === sid : sub && auth.subject === sub));
-    if (!sid) {
-      this.#sessions.logOut(sub!);
+    const { iss, sub, sid, iat } = claims(token);
+    if (this.#usedLogoutTokens.has(token)) {
+      return this.#count("revoked", 0);
     }
+    this.#usedLogoutTokens.add(token);
+    const ends = ({ auth }: Kept): boolean => {
+      const isNamed = sid && auth.sid ? auth.sid === sid && (!sub || auth.subject === sub) : auth.subject === sub;
+      const isLater = Date.parse(auth.time ?? "") > (auth.method === "jwt" ? iat * 1000 : this.#log.now + 30_000);
+      return auth.issuer === iss && isNamed && !isLater;
+    };
+    const all = this.#sessions.live().filter(ends).reverse();
+    (sid ? [`${iss} ${sid}`, `${iss} ${sub}`] : [sub!]).forEach((whose) => this.#sessions.logOut(whose));
     return this.#count("revoked", this.#sessions.revoke(all, "provider"));
+  }
+}
+
+function checkVersion(call: Call, { id, version }: Kept): void {
+  if (!matches(call.header("if-match"), `"${version}"`, `"${id}.${version}"`)) {
+    throw versionConflict();
+  }
+}
+
+/** Throws if a new session has something that only a service may choose. */
+function checkUnprivileged(body: CreateSession, login: Claims): void {
+  const { user_id, tenant_id, auth, app, email, name, groups, writable_keys } = body;
+  if (user_id && user_id !== login.sub) {
+    throw forbidden('the field "user_id" differs from the user of the login JWT');
+  }
+  const isLonger = duration(body.idle_timeout)! > usualIdle || duration(body.absolute_timeout)! > usualAbsolute;
+  if (tenant_id || auth || app || email || name || groups?.length || writable_keys || isLonger) {
+    throw forbidden("a tenant, auth, a profile, writable_keys, and longer timeouts need a service key");
   }
 }

@@ -16,6 +16,9 @@ export interface Claims {
 }
 
 const minute = 60_000;
+const day = 24 * 60 * minute;
+export const usualIdle: number = 60 * minute;
+export const usualAbsolute: number = day;
 /** Milliseconds for which a token still works after a rotation. A token younger than this is not rotated. */
 const grace = 30_000;
 
@@ -108,7 +111,7 @@ export class Sessions {
     replaced: Kept | undefined,
     act?: Required<Impersonator>,
   ): Kept {
-    return this.#create(body, client, replaced, act ? { act } : {}, act ? "impersonator" : null);
+    return this.#create(body, client, replaced, act ? { act } : {}, null);
   }
 
   /** Creates the session of an item for a login. The caller sets `ends`. */
@@ -118,7 +121,7 @@ export class Sessions {
 
   #create(body: CreateSession & { auth?: Partial<KeptAuth> }, client: Client, replaced: Kept | undefined, more: Partial<Kept>, reason: string | null): Kept {
     const now = this.#log.now;
-    const absolute = duration(body.absolute_timeout) ?? 24 * 60 * minute;
+    const { idle, absolute } = timeouts(body);
     const carried =
       replaced?.user_id === null
         ? body.carry?.filter((key) => Object.hasOwn(replaced.data, key)).map((key) => [key, replaced.data[key]])
@@ -134,12 +137,12 @@ export class Sessions {
       created: now,
       updated: now,
       active: now,
-      idle: duration(body.idle_timeout) ?? Math.min(60 * minute, absolute),
+      idle,
       ends: now + absolute,
       auth: { ...noAuth, ...body.auth },
       ...more,
       choices: {
-        ...(body.writable_keys && { writable_keys: body.writable_keys.toSorted() }),
+        ...(body.writable_keys && { writable_keys: [...new Set(body.writable_keys)].sort() }),
         ...(typeof body.remember === "boolean" && { remember: body.remember }),
         ...((body.app || body.email || body.name || body.groups?.length) && {
           app: body.app ?? null,
@@ -164,10 +167,11 @@ export class Sessions {
    * Gives a session a newer login and a new token. Requests with an older token still read the old login, and never get
    * the new token.
    */
-  stepUp(kept: Kept, auth: Partial<KeptAuth>): string {
+  stepUp(kept: Kept, auth: KeptAuth): string {
     this.#log.write();
     kept.tokens.forEach((token) => (token.auth ??= kept.auth));
-    kept.auth = { ...noAuth, ...auth };
+    kept.auth = auth;
+    kept.active = this.#log.now;
     const token = { text: newToken(kept.id), since: this.#log.now };
     kept.tokens.push(token);
     this.#log.record("rotated", about(kept), "step_up");
@@ -178,7 +182,11 @@ export class Sessions {
   patch(all: Kept[], patch: object): void {
     this.#log.write();
     for (const kept of all) {
-      kept.data = mergePatch(kept.data, patch as Record<string, unknown>);
+      const data = mergePatch(kept.data, patch as Record<string, unknown>);
+      if (JSON.stringify(data) === JSON.stringify(kept.data)) {
+        continue;
+      }
+      kept.data = data;
       kept.version++;
       kept.updated = this.#log.now;
       this.#log.record("updated", about(kept));
@@ -187,7 +195,10 @@ export class Sessions {
 
   label(kept: Kept, label: string | null): void {
     this.#log.write();
-    kept.device = { ...kept.device, label: label || null };
+    if (label !== kept.device.label) {
+      kept.device = { ...kept.device, label };
+      this.#log.record("updated", about(kept));
+    }
   }
 
   touch(kept: Kept, { ip, agent }: Client): void {
@@ -201,15 +212,17 @@ export class Sessions {
    */
   refresh(kept: Kept, shown: string, rotate: boolean, client: Client): string | undefined {
     this.#log.write();
+    if (rotate && shown !== kept.tokens.at(-1)!.text) {
+      const isFormer = kept.tokens.some(({ text, auth }) => text === shown && auth);
+      return isFormer ? undefined : kept.tokens.at(-1)!.text;
+    }
     this.touch(kept, client);
-    const former = kept.tokens.some(({ text, auth }) => text === shown && auth);
-    const rotates = rotate && !former && this.#log.now >= kept.tokens.at(-1)!.since + grace;
+    const rotates = rotate && this.#log.now >= kept.tokens.at(-1)!.since + grace;
     if (rotates) {
       kept.tokens.push({ text: newToken(kept.id), since: this.#log.now });
     }
     this.#log.record(rotates ? "rotated" : "refreshed", about(kept));
-    const current = kept.tokens.at(-1)!.text;
-    return rotate && !former && current !== shown ? current : undefined;
+    return rotates ? kept.tokens.at(-1)!.text : undefined;
   }
 
   /** Ends several sessions in one write, and returns their number. */
@@ -219,14 +232,14 @@ export class Sessions {
     return all.length;
   }
 
-  /** Makes `checkLogin` reject the earlier logins of this user. */
-  logOut(user: string): void {
-    this.#loggedOut.set(user, Math.floor(this.#log.now / 1000));
+  /** Makes `checkLogin` reject the earlier logins of a user, or those named "ISSUER SID" or, without a sid, "ISSUER SUBJECT". */
+  logOut(whose: string): void {
+    this.#loggedOut.set(whose, Math.floor(this.#log.now / 1000));
   }
 
   /** The login may be older than its JWT, which a refresh token can renew. */
-  checkLogin({ sub, iat, auth_time }: Claims): void {
-    if (Math.min(iat, auth_time || iat) <= (this.#loggedOut.get(sub!) ?? -1)) {
+  checkLogin({ iss, sub, sid, iat, auth_time }: Claims): void {
+    if ([sub!, `${iss} ${sid || sub}`].some((whose) => Math.min(iat, auth_time || iat) <= this.#loggedOut.get(whose)!)) {
       const detail = "the user has logged out since: send the user to the login issuer with max_age=0";
       throw new Refusal(401, "login_invalid", detail);
     }
@@ -283,14 +296,15 @@ export class Sessions {
   }
 }
 
-const noAuth: KeptAuth = { issuer: null, subject: null, method: null, time: null, sid: null };
+export const noAuth: KeptAuth = { issuer: null, subject: null, method: null, time: null, sid: null };
 
 /** Returns the fields of an event about a session. */
-const about = ({ id, user_id, tenant_id, version, act, store }: Kept): Parameters<Log["record"]>[1] => ({
+const about = ({ id, user_id, tenant_id, version, act, store, device }: Kept): Parameters<Log["record"]>[1] => ({
   session_id: id,
   user_id,
   tenant_id,
   version,
+  device,
   ...(act && { act: { sub: act.sub } }),
   ...(store && { store }),
 });
@@ -301,7 +315,17 @@ function newToken(id: string): string {
   return `hfs_${id}.${secret.replace(/\+/g, "-").replace(/\//g, "_").replace(/=/g, "")}`;
 }
 
-const units: Record<string, number> = { ms: 1, s: 1000, m: minute, h: 60 * minute, d: 1440 * minute, w: 10_080 * minute };
+const units: Record<string, number> = { ms: 1, s: 1000, m: minute, h: 60 * minute, d: day, w: 7 * day };
+
+/** Returns the timeouts of a new session in milliseconds. Throws if they're invalid. */
+export function timeouts(body: CreateSession): { idle: number; absolute: number } {
+  const absolute = duration(body.absolute_timeout) || usualAbsolute;
+  const idle = duration(body.idle_timeout) || Math.min(usualIdle, absolute);
+  if (idle > Math.min(absolute, 90 * day) || absolute > 400 * day) {
+    throw invalid("idle_timeout must be at most 90d and absolute_timeout, which is 24h by default, and at most 400d");
+  }
+  return { idle, absolute };
+}
 
 /** Parses a duration such as "1h30m" or "30d". */
 export function duration(text: string | null | undefined): number | undefined {

@@ -1,7 +1,8 @@
 import type { GenerateKeyPairResult } from "jose";
 import type { ProviderTokens, ShortToken, ShortTokenRequest } from "../types.js";
 import type { Call } from "./call.js";
-import { forbidden, invalid, Refusal } from "./refusal.js";
+import type { Fields } from "./fields.js";
+import { invalid, Refusal } from "./refusal.js";
 import type { Reply, Route, State } from "./route.js";
 import { duration, type Kept } from "./sessions.js";
 
@@ -11,26 +12,26 @@ const keyId = "twin";
 const jose = (): Promise<typeof import("jose")> => import("jose");
 
 /** The routes for short tokens, their public keys, and the identity provider's tokens. */
-export function tokenRoutes({ log, sessions }: State, protectedKeys: readonly string[]): Route[] {
+export function tokenRoutes({ log, sessions }: State, fields: Fields): Route[] {
   let made: Promise<GenerateKeyPairResult> | undefined;
   const keys = (): Promise<GenerateKeyPairResult> => (made ??= jose().then(({ generateKeyPair }) => generateKeyPair("ES256")));
 
   const issue = (call: Call): Reply => {
-    const kept = call.session();
-    const { audience, lifetime = "5m", claims = [] } = call.json<ShortTokenRequest>();
+    const { audience, lifetime = "5m", claims } = call.json<ShortTokenRequest>();
     const ms = duration(lifetime)!;
     if (!audience || ms < 10_000 || ms > 600_000) {
       throw invalid("a short token needs an audience, and a lifetime from 10s to 10m");
     }
-    const open = claims.find((key) => !protectedKeys.includes(key));
+    const open = claims?.find((key) => !fields.isProtected(key));
     if (open !== undefined) {
       throw invalid(`users can change the data key ${JSON.stringify(open)}: add it to --protected-keys`);
     }
+    const kept = call.session();
     const session = sessions.show(kept, kept, call.token);
     const now = Math.floor(log.now / 1000);
     const seconds = Math.min(ms / 1000, session.expires_in);
     const { time, acr, amr } = session.auth;
-    const data = Object.fromEntries(claims.flatMap((key) => (key in kept.data ? [[key, kept.data[key]]] : [])));
+    const data = Object.fromEntries((claims ?? []).flatMap((key) => (key in kept.data ? [[key, kept.data[key]]] : [])));
     const payload = {
       ...{ iss: "holdfast", aud: audience, iat: now, exp: now + seconds, jti: crypto.randomUUID(), sid: kept.id },
       ...(kept.user_id && { sub: kept.user_id }),
@@ -39,7 +40,7 @@ export function tokenRoutes({ log, sessions }: State, protectedKeys: readonly st
       ...(amr?.length && { amr }),
       ...(time && { auth_time: Math.floor(Date.parse(time) / 1000) }),
       ...(kept.act && { act: { sub: kept.act.sub } }),
-      ...(claims.length > 0 && { data }),
+      ...(claims && { data }),
     };
     const sign = async (): Promise<ShortToken> => ({
       token: await new (await jose()).SignJWT(payload)
@@ -57,9 +58,7 @@ export function tokenRoutes({ log, sessions }: State, protectedKeys: readonly st
   };
 
   const backendSession = (call: Call): Kept => {
-    if (!call.service) {
-      throw forbidden("This call needs a service key.");
-    }
+    call.needKey();
     call.checkNotActing();
     return call.session();
   };
@@ -83,7 +82,8 @@ export function tokenRoutes({ log, sessions }: State, protectedKeys: readonly st
     if (expired) {
       Object.assign(tokens, { access_token: crypto.randomUUID(), since: log.now });
     }
-    return { body: { access_token: tokens.access_token } };
+    const expires_at = tokens.expires_in ? new Date(tokens.since + tokens.expires_in * 1000).toISOString() : null;
+    return { body: { access_token: tokens.access_token, expires_at } };
   };
 
   return [
