@@ -1119,8 +1119,8 @@ paths:
       tags: [users]
       summary: Find the people who have a user ID.
       description: |
-        Needs a service or support key without a tenant and without `Holdfast-Session`. A person is a user ID in a tenant that has or had
-        a tenant key. All other sessions and events of that ID belong to one more person. The list also has anybody who is the only possible
+        Needs a service or support key without a tenant and without `Holdfast-Session`. The ID is a different person in each tenant that has or had
+        a tenant key. Everywhere else, with or without a tenant, it is one person. The list also has anybody who is the only possible
         owner of some items. To select one of them in a list, a history, or
         a logout, send their `tenant_id`, or false as `tenant_has_key`.
       x-codeSamples:
@@ -1212,8 +1212,8 @@ paths:
         `--max-staleness`. After 14 seconds, the call returns anyway and lists the unconfirmed nodes in `missing`. Each node rejects all of
         the sessions at the same moment. If there are more than 256, their events follow over several seconds.
 
-        A key without `Holdfast-Session` can log out one person of `/api/people/` with `tenant_id` or `tenant_has_key`. That
-        still blocks all earlier logins of the ID.
+        Several tenants can each have a user with this ID, and `/api/people/` lists them. To log out only one of them, send a key without
+        `Holdfast-Session`, and that person's `tenant_id`, or false as `tenant_has_key`. The earlier login JWTs of all of them are still blocked.
 
         With a tenant key or a `confined` session, only the user's sessions in that tenant end, one at a time. Login JWTs then stay valid.
         Any other token or JWT spares the `confined` sessions of other tenants. If there are some, the user's own
@@ -2513,7 +2513,7 @@ paths:
         With tenant keys, the request fails with 409 `change_refused`, before any change, if it would have to guess:
 
         - The ID may be several people. Send `tenant_id`, `tenant_has_key`, or `all_tenants`. A dry run returns `separate_tenants` instead.
-        - The keys don't tell whose some items are, or a node doesn't report its keys file. Send `namespaces`, or `["none"]` to keep all items.
+        - Some items could be another person's, or a node doesn't report its keys file. Send `namespaces`, or `["none"]` to keep all items.
           Naming a namespace also deletes the items of anybody else with the ID there.
         - `namespaces` names one that only other apps' keys have. Remove it.
 
