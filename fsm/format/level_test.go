@@ -19,6 +19,7 @@ var released = map[uint16]string{
 	8:  "17.2 41.1",
 	9:  "17.3 41.2",
 	10: "8.4",
+	11: "2.5",
 }
 
 func TestCommandLevel_ReleasedLevelsAreFrozen(t *testing.T) {

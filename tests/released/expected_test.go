@@ -18,7 +18,8 @@ import (
 type expected struct {
 	Made    time.Time          `json:"made"`
 	Cluster string             `json:"cluster"`
-	Hashes  map[uint64]string  `json:"state_hashes"` // by log index; `holdfast cluster status --wide` shows INDEX:HASH
+	Level   uint16             `json:"feature_level"` // may be omitted if it is at most format.BaseLevel
+	Hashes  map[uint64]string  `json:"state_hashes"`  // by log index; `holdfast cluster status --wide` shows INDEX:HASH
 	Live    map[string]live    `json:"live"`
 	Dead    map[string]string  `json:"dead"`  // tokens of dead sessions
 	Items   map[string]*string `json:"items"` // values in hexadecimal; null if the item does not exist
