@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+
+	"golang.org/x/mod/module"
 )
 
 // packClients builds the packages for JavaScript and Python, including the npm packages with the binaries.
@@ -29,6 +31,9 @@ func (s *source) writeNotes(dir string) error {
 	notes := section(string(text), s.version)
 	if notes == "" {
 		notes = section(string(text), "Unreleased")
+	}
+	if notes == "" && module.IsPseudoVersion("v"+s.version) { // a release leaves no section "Unreleased"
+		notes = "The changelog lists no changes since the last release.\n"
 	}
 	if notes == "" {
 		return errors.New("the change log has neither a section of this version nor one called Unreleased")

@@ -171,6 +171,17 @@ func TestSection_ExtractsNotesOfVersion(t *testing.T) {
 	}
 }
 
+func TestNotes_OnlyReleasesNeedASection(t *testing.T) {
+	s := newRepository(t)
+	commit(t, s, "CHANGELOG.md", "## 0.4.0\n\n- a\n")
+	for version, isAccepted := range map[string]bool{"0.4.0": true, "0.4.1-0.20231114221320-0123456789ab": true, "0.5.0": false} {
+		s.version = version
+		if err := s.writeNotes(t.TempDir()); (err == nil) != isAccepted {
+			t.Errorf("the notes of %s: %v", version, err)
+		}
+	}
+}
+
 func TestVersion_ComesFromChangeLog(t *testing.T) {
 	s := newRepository(t)
 	t.Setenv("GIT_COMMITTER_DATE", "2023-11-14T23:13:20+01:00")
@@ -178,6 +189,8 @@ func TestVersion_ComesFromChangeLog(t *testing.T) {
 		{"CHANGELOG.md", "# Changelog\n\n## Unreleased\n\n## 0.3.0 - 2026-12-22\n\n## 0.2.0 - 2026-12-21\n", "v0.3.1-0.20231114221320-COMMIT"},
 		{"CHANGELOG.md", "# Changelog\n\n## 0.4.0 - 2027-01-04\n\n## 0.3.0 - 2026-12-22\n", "v0.4.0"},
 		{"main.go", "package main\n", "v0.4.1-0.20231114221320-COMMIT"},
+		{"CHANGELOG.md", "# Changelog\n\n## 0.4.0 - 2027-01-04\n\nCommit `abc1234`.\n", "v0.4.1-0.20231114221320-COMMIT"},
+		{"CHANGELOG.md", "# Changelog\n\n## 0.4.1 - 2027-01-05\n\n## 0.4.0 - 2027-01-04\n\nCommit `abc1234`.\n", "v0.4.1"},
 		{"CHANGELOG.md", "# Changelog\n\n## 0.5.0-rc.1 - 2027-02-01\n", "v0.5.0-rc.1"},
 		{"main.go", "package other\n", "v0.5.0-rc.1.0.20231114221320-COMMIT"},
 	} {
