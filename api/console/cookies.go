@@ -26,9 +26,9 @@ func (s *Server) cookieName(name string) string {
 
 // loginCookies returns the names of the cookies that may have a login. New logins get the first one.
 //
-// Browsers send a cookie to all ports of a host, so it has the cluster's id in its name: otherwise, consoles of two clusters at
-// 127.0.0.1 would log each other out. An https --console-url keeps the short name, which all nodes behind that URL must agree on,
-// also during an upgrade. A login from before the node knew its cluster has the short name, too.
+// Browsers send a cookie to all ports of a host, so the name includes the cluster's ID. Otherwise, the consoles of two clusters at
+// 127.0.0.1 would log each other out. The name omits the ID if the node doesn't know it yet. It also omits the ID with an https
+// --console-url, because all nodes behind that URL must use the same name, even during an upgrade.
 func (s *Server) loginCookies() []string {
 	cluster := s.cfg.Cluster()
 	if cluster == 0 || strings.HasPrefix(s.cfg.URL, "https:") {

@@ -145,7 +145,8 @@ func (s *Server) SignIn(c *request.Call) error {
 
 // rejectForgedIdentity rejects a visitor's header that an application could mistake for one of ours. Proxies replace the exact names,
 // but CGI, PHP, and WSGI read X_Auth_Request_User as the same header. An application that comes from oauth2-proxy may also trust
-// names that we don't send. It also rejects headerName and claimHeaders, because a proxy's configuration may not replace them.
+// names that we don't send. Our own headers for the login name and the claims are rejected too, because a proxy
+// might not be configured to replace them.
 func rejectForgedIdentity(h http.Header) error {
 	for name := range h {
 		switch name {

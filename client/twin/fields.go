@@ -19,7 +19,7 @@ func (c Config) protects(key string) bool {
 	})
 }
 
-// writable returns the session's own list of writable keys, or nil.
+// writable returns the writable fields that the session was created with. It returns nil if there is no such list, or no session.
 func (s *session) writable() []string {
 	if s == nil {
 		return nil

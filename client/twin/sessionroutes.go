@@ -43,7 +43,7 @@ func (c *call) show(one, current *session, newToken string) reply {
 	return reply{header: map[string]string{"ETag": etag(one.Version)}, body: body}
 }
 
-// showNew returns the response with a session that the call has created.
+// showNew returns the 201 response for a new session, including its token.
 func (c *call) showNew(one, current *session) reply {
 	shown := c.show(one, current, one.newest().text)
 	shown.status = http.StatusCreated

@@ -10,8 +10,8 @@ import (
 
 const startFields = "user_id tenant_id data writable_keys app email name groups"
 
-// understood has the query parameters (with "?") and the fields of the body that each route understands. Without fields,
-// a route takes any body.
+// understood lists the query parameters and body fields that each route supports. A query parameter begins with "?".
+// If a route lists no body fields, checkSupported doesn't check its body.
 var understood = map[string]string{
 	"POST /api/sessions/create/":                   startFields + " idle_timeout absolute_timeout auth carry remember",
 	"POST /api/sessions/impersonate/":              startFields + " reason lifetime",

@@ -18,8 +18,8 @@ export interface Call {
 export type Count = (kind: string) => number;
 
 /**
- * Returns a generator of calls whose users and namespaces no other seed uses. No response depends on the clock during the
- * first 30 seconds, and all durations are whole minutes.
+ * Returns a generator of random calls. Each seed has its own users and namespaces. Durations are whole minutes, so the
+ * responses don't depend on timing if the seed's calls finish within 30 seconds.
  */
 export function randomCalls(seed: number, issuer: Issuer, count: Count): () => Call {
   let drawn = 0;

@@ -27,8 +27,8 @@ type redisPort struct {
 	Addr string `json:"addr"`
 }
 
-// redisPorts are the known addresses of the members' Redis ports. A member that has never responded counts as one
-// without the port.
+// redisPorts are the known addresses of the members' Redis ports. Until a member has responded, the node assumes
+// that it has no Redis port.
 type redisPorts struct {
 	own redisPort
 

@@ -4,8 +4,8 @@ import { invalid, type Refusal } from "./refusal.js";
 const start = "user_id tenant_id data writable_keys app email name groups";
 
 /**
- * The query parameters (with "?") and the fields of the body that each route understands. Without fields, a route takes
- * any body.
+ * The query parameters and body fields that each route supports. A query parameter begins with "?".
+ * If a route lists no body fields, `checkSupported` doesn't check its body.
  */
 const understood: Record<string, string> = {
   "POST /api/sessions/create": `${start} idle_timeout absolute_timeout auth carry remember`,
