@@ -25,7 +25,7 @@ export const logoutPage = (): Response =>
 function page(status: number, title: string, body: string, more: Record<string, string>): Response {
   // If a retry leads to a login, the user returns to the referrer. That mustn't be this URL, which may need a POST.
   const html = `<!doctype html><html lang="en"><meta name="viewport" content="width=device-width">
-<meta name="referrer" content="origin"><title>${title}</title>
+<meta name="color-scheme" content="light dark"><meta name="referrer" content="origin"><title>${title}</title>
 ${body}<p><a href="${configuredBasePath() || "/"}">Back to the site</a></p></html>`;
   const headers = { "Content-Type": "text/html; charset=utf-8", "Cache-Control": "private, no-store", ...more };
   return new Response(html, { status, headers });

@@ -61,6 +61,7 @@ test.for(["proxy", "guard", "withSession"] as const)("a link to %s gets a page t
   const page = await ask(route, "GET", navigation);
   expect(page).toMatch(/http-equiv="refresh".*<a href="\/">/);
   expect(page).not.toMatch(/logged in|<form/);
+  expect(page, "for dark mode").toContain('<meta name="color-scheme" content="light dark">');
 });
 
 test.for([[507, "disk_low"], [429, "rate_limited"]] as const)("no timer repeats a handler after %i %s", async ([status, code]) => {

@@ -40,7 +40,8 @@ export function plainPage({ home }: Settings, url: URL): Response {
   const message = problem ? (problems.get(problem) ?? messages.failed) : "Please log in to continue.";
   query.delete("problem");
   query.set("clicked", "1");
-  const html = `<!doctype html><html lang="en"><meta name="viewport" content="width=device-width"><title>Log in</title>
+  const html = `<!doctype html><html lang="en"><meta name="viewport" content="width=device-width">
+<meta name="color-scheme" content="light dark"><title>Log in</title>
 <p>${message}</p>
 <p><a href="?${String(query).replaceAll("&", "&amp;")}">Log in</a> <a href="${new URL(home).href}">Back</a></p></html>`;
   return new Response(html, { headers: { ...noStore, "Content-Type": "text/html; charset=utf-8" } });

@@ -3,7 +3,7 @@
 UNAVAILABLE = "The session store is unavailable. Try again."
 
 OUTAGE_PAGE = """<!doctype html><html lang="en"><meta name="viewport" content="width=device-width">
-<title>One moment</title>
+<meta name="color-scheme" content="light dark"><title>One moment</title>
 <p>The session store is unavailable. Reload this page to try again.
 If you were logging out, you may still be logged in.</p>
 <p><a href="/">Back to the site</a></p></html>"""
