@@ -47,8 +47,8 @@ test("a browser with the old cookie keeps its login, plan, and tenant", async ()
 
 test("a plan change reaches a user who hasn't returned yet", async () => {
   await holdfast.user("downgraded").update({ subscription_plan: "free" });
-  const landing = await (await withOldCookie("downgraded")).goto(`/tenant/${old.downgraded.tenant}/dashboard`);
-  expect(planIn(await landing!.text())).toBe("free");
+  const landing = await (await withOldCookie("downgraded")).goto("/devices"); // a dashboard would repair the copy
+  expect(await landing!.text()).toMatch(/subscription_plan\W+free/);
 });
 
 test("logging out everywhere reaches a user who hasn't returned yet", async () => {

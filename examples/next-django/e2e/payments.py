@@ -18,6 +18,7 @@ from accounts.sessions import SessionService, session_data, update_team
 from django.core.management import call_command
 from django.db import connection, transaction
 from django.test import Client, override_settings
+from django.utils import timezone
 
 PAYING, FREE = ("professional",) * 2, ("free",) * 2  # in the database, and in the session
 
@@ -31,9 +32,19 @@ class Team:
     def log_in(self, tenant_id: UUID | None) -> str:
         return SessionService.create_session(self.user, session_data(self.user), tenant_id=tenant_id).token
 
+    def browser(self) -> Client:
+        headers = {"host": "localhost", "authorization": f"Session {self.token}", "x-forwarded-proto": "http"}
+        return Client(raise_request_exception=False, headers=headers)
+
     def post(self, action: str) -> Any:
-        headers = {"host": "localhost", "authorization": f"Session {self.token}"}
-        return Client(raise_request_exception=False, headers=headers).post(f"/api/payment/{action}/")
+        return self.browser().post(f"/api/payment/{action}/")
+
+    def shown_plan(self) -> str:
+        return self.browser().get(f"/api/tenants/{self.tenant.pk}/dashboard/").json()["plan"]
+
+    def change(self, **fields: object) -> None:
+        """Changes the database, and no session."""
+        Tenant.objects.filter(pk=self.tenant.pk).update(**fields)
 
     def state(self) -> tuple[str, tuple[str, str]]:
         self.tenant.refresh_from_db()
@@ -115,6 +126,49 @@ class PaymentTests(unittest.TestCase):
             with patch("accounts.payment.Response", side_effect=OSError):
                 self.assertEqual((team.post("sync").status_code, team.state()), (500, ("new", FREE)))
             self.assertEqual((team.post("sync").status_code, team.state()), (200, ("new", PAYING)))
+
+    def test_a_dashboard_repairs_only_the_visitors_outdated_copy(self) -> None:
+        team = Team("", plan="free")
+        mate = User.objects.create(subject=uuid4().hex, tenant=team.tenant)
+        SessionService.create_session(mate, session_data(mate))
+        team.change(plan="professional")
+        with patch.object(SessionService, "update_user_data", wraps=SessionService.update_user_data) as update:
+            self.assertEqual([team.shown_plan(), team.shown_plan()], ["professional"] * 2)
+        self.assertEqual(([call.args[0] for call in update.call_args_list], team.state()), ([team.user], ("", PAYING)))
+
+    def test_a_slow_repair_writes_the_newest_plan(self) -> None:
+        team = Team("", plan="professional")
+        team.change(plan="free")
+        on_commit = transaction.on_commit
+
+        def after_a_webhook(*args: Any, **kwargs: Any) -> None:
+            team.change(plan="professional")
+            on_commit(*args, **kwargs)
+
+        with patch.object(transaction, "on_commit", after_a_webhook):
+            self.assertEqual((team.shown_plan(), team.state()), ("free", ("", PAYING)))
+
+    def test_a_failed_repair_does_not_fail_the_dashboard(self) -> None:
+        team = Team("", plan="free")
+        team.change(plan="professional")
+        for is_atomic in (False, True):
+            settings = patch.dict(connection.settings_dict, ATOMIC_REQUESTS=is_atomic)
+            with settings, patch.object(SessionService, "update_user_data", side_effect=OSError), self.assertLogs():
+                self.assertEqual(team.shown_plan(), "professional")
+
+    @override_settings(PAYMENT_PRICE="new")
+    def test_a_dashboard_asks_stripe_from_a_checkout_until_its_end(self) -> None:
+        for end, plan in [({"customer": "new"}, "professional"), ({"checkout_expires": timezone.now()}, "free")]:
+            team = Team("other", plan="free")
+            team.post("checkout")
+            self.assertEqual(team.shown_plan(), "free")
+            with patch("accounts.payment.pays", side_effect=stripe.StripeError), self.assertLogs("accounts.payment"):
+                self.assertEqual(team.shown_plan(), "free")
+            team.change(**end)
+            self.calls.clear()
+            self.assertEqual((team.shown_plan(), self.calls[-1]), (plan, "GET subscriptions"))
+            self.calls.clear()
+            self.assertEqual((team.shown_plan(), self.calls), (plan, []))
 
     def test_a_rollback_changes_no_session(self) -> None:
         team = Team("", plan="free")

@@ -1,3 +1,3 @@
 export { userProxy as proxy } from "@/lib/session";
 
-export const config = { matcher: ["/onboarding", "/devices", "/tenant/:path*"] };
+export const config = { matcher: ["/", "/onboarding", "/devices", "/tenant/:path*"] };

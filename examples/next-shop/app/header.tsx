@@ -3,6 +3,7 @@
 import { SignedIn, SignedOut, useAuth, useSession, useSubscription } from "@holdfast/react";
 import Link from "next/link";
 import { plans, type Plan } from "@/lib/plans";
+import { LogOut } from "./log-out";
 
 export function Header() {
   const { user } = useAuth();
@@ -22,9 +23,7 @@ export function Header() {
         <span className="who" title={isStale ? "This could not be confirmed just now" : undefined}>
           {user?.name ?? user?.email} <b data-plan={plan}>{plan && plans[plan].name}</b>
         </span>
-        <form method="post" action="/logout">
-          <button className="quiet">Log out</button>
-        </form>
+        <LogOut />
       </SignedIn>
       <SignedOut>
         <a className="button" href="/login?return_to=/account">

@@ -159,6 +159,16 @@ test("payment redirect: it shows the new plan, and never the old one, though the
   );
 });
 
+test("after a lost webhook and a closed return page, the account shows the plan, and repairs the session", async () => {
+  const { page } = await Visitor.customer("unnoticed@example.com");
+  await page.click("text=Change to Office");
+  await page.waitForURL("**/pay/*");
+  await page.request.post(page.url(), { form: { webhook: "never" }, maxRedirects: 0 });
+  const landing = await page.goto(`${shop}/account`);
+  expect(await landing!.text()).toMatch(/data-outdated.*id="plan">Office/);
+  await page.waitForSelector("header [data-plan=office]"); // it's hidden while the copy is outdated
+});
+
 test.each([
   [["development-webhook", "retired"], 204],
   [["retired", "development-webhook"], 204],
@@ -296,6 +306,7 @@ test("during an outage, no page claims a login or is a dead end", async () => {
       await tab.waitForSelector("a[href='/']:text('Back to the')");
       expect(await tab.innerText("body")).not.toMatch("logged in");
     }
+    await payer.waitForSelector("text=your payment isn't lost");
   });
   await page.click("button");
   for (const tab of [page, payer, inner]) await tab.waitForSelector(".who >> text=Ada");

@@ -6,6 +6,7 @@ from uuid import UUID
 
 from django.db import transaction
 from django.db.models import QuerySet
+from django_holdfast.models import UserSession
 from django_holdfast.services import SessionService
 
 from .models import User
@@ -28,7 +29,13 @@ def update_team(tenant_id: UUID) -> None:
     update_after_commit(User.objects.filter(tenant=tenant_id))
 
 
-def update_after_commit(users: QuerySet[User]) -> None:
+def repair_sessions(user: User, session: UserSession | None) -> None:
+    """Updates the user's sessions if this one's copy is outdated. Django logs a failure, and the request succeeds."""
+    if session and any(session.data.get(key) != value for key, value in session_data(user).items()):
+        update_after_commit(User.objects.filter(pk=user.pk), robust=True)
+
+
+def update_after_commit(users: QuerySet[User], robust: bool = False) -> None:
     """Waits for the current transaction, if there is one, because a rollback can't undo a write to a session."""
 
     def update() -> None:
@@ -37,7 +44,7 @@ def update_after_commit(users: QuerySet[User]) -> None:
                 for user in users.select_for_update().filter(pk=pk):  # none if the user has just left
                     copy_to_sessions(user)
 
-    transaction.on_commit(update)
+    transaction.on_commit(update, robust=robust)
 
 
 def copy_to_sessions(user: User) -> None:

@@ -8,7 +8,8 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from .models import Tenant
-from .sessions import update_sessions, update_team
+from .payment import look_for_payment
+from .sessions import repair_sessions, update_sessions, update_team
 
 BAGS_PER_MONTH = {"free": 1, "professional": 10}
 
@@ -44,5 +45,7 @@ def onboarding(request: Request) -> Response:
 @api_view(["GET"])
 def dashboard(request: Request, tenant_id: UUID) -> Response:
     tenant = get_object_or_404(Tenant, pk=tenant_id, members=request.user)  # anyone can put any ID in a URL
+    look_for_payment(tenant)
+    repair_sessions(request.user, request.auth)
     members = [member.email for member in tenant.members.all()]
-    return Response({"name": tenant.name, "bags": BAGS_PER_MONTH[tenant.plan], "members": members})
+    return Response({"name": tenant.name, "plan": tenant.plan, "bags": BAGS_PER_MONTH[tenant.plan], "members": members})

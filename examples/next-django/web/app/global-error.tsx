@@ -1,11 +1,11 @@
 "use client";
 
 import type { ReactNode } from "react";
-import Failure from "./error";
+import Failure, { type FailureProps } from "./error";
 import "./style.css";
 
 /** Replaces the root layout, which throws while no node can respond. error.tsx covers only what is inside it. */
-export default function GlobalError({ reset }: { reset: () => void }): ReactNode {
+export default function GlobalError(props: FailureProps): ReactNode {
   return (
     <html lang="en">
       <body>
@@ -13,7 +13,7 @@ export default function GlobalError({ reset }: { reset: () => void }): ReactNode
           <b>Harbour Coffee for Teams</b>
         </header>
         <main>
-          <Failure reset={reset} />
+          <Failure {...props} />
         </main>
       </body>
     </html>

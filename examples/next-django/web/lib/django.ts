@@ -1,5 +1,7 @@
+import { UnavailableError } from "@holdfast/next";
 import { headers } from "next/headers";
-import { notFound } from "next/navigation";
+import { notFound, unstable_rethrow } from "next/navigation";
+import { markOutage } from "./outage";
 import { sessionHeaders } from "./session";
 
 /** Sends a request to Django. X-Forwarded-Proto keeps SECURE_SSL_REDIRECT from redirecting an internal http:// call. */
@@ -13,7 +15,13 @@ export async function fetchDjango(path: `/${string}`, init: RequestInit): Promis
 
 /** Calls Django's API from the server, as the current user. */
 export async function django<Result>(method: "GET" | "POST", path: `/${string}`): Promise<Result> {
-  const response = await fetchDjango(path, { method, headers: await sessionHeaders() });
+  const response = await fetchDjango(path, { method, headers: await sessionHeaders() }).catch((cause) => {
+    unstable_rethrow(cause);
+    return markOutage(new UnavailableError({ code: "unavailable", detail: "Django didn't respond", cause }));
+  });
+  if ([502, 503, 504].includes(response.status)) {
+    markOutage(new UnavailableError({ code: "unavailable", detail: `Django responded with ${response.status}` }));
+  }
   if (response.status === 404) notFound();
   if (!response.ok) throw new Error(`Django responded to ${method} ${path} with ${response.status}`);
   return response.json();

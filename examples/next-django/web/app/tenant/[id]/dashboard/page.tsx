@@ -6,6 +6,7 @@ import { protect } from "@/lib/session";
 
 interface Team {
   name: string;
+  plan: string;
   bags: number;
   members: string[];
 }
@@ -30,9 +31,8 @@ export default async function Dashboard({ params }: PageProps<"/tenant/[id]/dash
       <div className="columns">
         <section className="card">
           <h2>Plan</h2>
-          <strong id="plan">{data.subscription_plan}</strong>
-          <p>From the session</p>
-          {data.subscription_plan === "free" && (
+          <strong id="plan">{team.plan}</strong>
+          {team.plan === "free" && (
             <ActionButton action={upgrade} pending="Opening the checkout…" failure="The checkout didn't open. Please try again.">
               Upgrade to Professional
             </ActionButton>
@@ -41,7 +41,6 @@ export default async function Dashboard({ params }: PageProps<"/tenant/[id]/dash
         <section className="card">
           <h2>Bags per month</h2>
           <strong id="bags">{team.bags}</strong>
-          <p>From the Django API</p>
         </section>
       </div>
       <section className="card">
