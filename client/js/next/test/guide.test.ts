@@ -6,6 +6,10 @@ import { Provider } from "../../node/test/stores/provider.js";
 import { Browser } from "./browser.js";
 import { Reader } from "./reader.js";
 
+/** What pages have passed to `after`. */
+const afterwards = vi.hoisted((): (() => Promise<void>)[] => []);
+vi.mock("next/server", () => ({ after: (work: () => Promise<void>) => afterwards.push(work) }));
+
 const reader = new Reader("frontend.md", "auth0.md", "react.md");
 const browser = new Browser();
 
@@ -44,20 +48,23 @@ test("the shop of docs/frontend.md lets ada in, and shows what she has chosen an
   expect(await leadsTo(show("app/account/page.tsx"))).toBe("/login?return_to=%2Faccount");
   expect(await leadsTo(submit("app/login/page.tsx", { user: "ada", password: "wrong" }))).toBe("/login");
   expect(await leadsTo(submit("app/login/page.tsx", { user: "ada", password: "lighthouse" }))).toBe("/account");
-  expect(await show("app/account/page.tsx")).toMatch(/Hello ada.*theme is light, your plan free/s);
+  expect(await show("app/account/page.tsx")).toMatch(/Hello ada.*theme is light/s);
   await submit("app/account/page.tsx", { theme: "dark" });
 
   const body = /curl -d '(.*)' http:\/\/localhost:3000\/payment\/webhook/.exec(reader.text)![1]!;
   const { POST } = await reader.load("app/payment/webhook/route.ts");
   const webhook = new Request("http://localhost:3000/payment/webhook", { method: "POST", body });
   expect((await new Browser().act(() => POST(webhook))).status).toBe(204);
-  expect(await show("app/account/page.tsx")).toContain("theme is dark, your plan professional");
+  expect(await show("app/account/page.tsx")).toContain("theme is dark");
+  expect([await show("app/account/plan/page.tsx"), afterwards]).toEqual(["<p>Your plan is professional.</p>", []]);
 
   const back = await reader.load("app/payment/return/route.ts");
   const posted: Response = back.POST(new Request(`${home}/payment/return?id=7`, { method: "POST" }));
   expect([posted.status, posted.headers.get("location")]).toEqual([303, "/payment/return?id=7"]);
-  expect((await browser.fetch(back.GET)).headers.get("location")).toBe("/account");
-  expect(await show("app/account/page.tsx")).toContain("your plan free");
+  expect((await browser.fetch(back.GET)).headers.get("location")).toBe("/account/plan");
+  expect(await show("app/account/plan/page.tsx"), "although the copy is outdated").toContain("plan is free");
+  await afterwards.pop()!();
+  expect([await show("app/account/plan/page.tsx"), afterwards]).toEqual(["<p>Your plan is free.</p>", []]);
 
   const forms = [await render("app/account/page.tsx"), await render("app/account/devices/page.tsx")];
   const { GET } = await reader.load("app/api/devices/route.ts");
