@@ -3,9 +3,11 @@ package api
 import (
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"net/netip"
 	"net/url"
+	"os"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -81,19 +83,20 @@ func FuzzLoggable(f *testing.F) {
 }
 
 func TestParseOrigin_NormalizesLikeBrowsers(t *testing.T) {
-	for text, want := range map[string]string{
-		"https://app.example.com":      "https://app.example.com",
-		"HTTPS://App.Example.COM:443/": "https://app.example.com",
-		"http://localhost:80":          "http://localhost",
-		"http://localhost:443":         "http://localhost:443",
-		"https://app.example.com:8443": "https://app.example.com:8443",
-		"https://müller.example":       "https://xn--mller-kva.example",
-		"http://my_app:3000":           "http://my_app:3000",
-		"http://[2001:DB8::0:1]:3000":  "http://[2001:db8::1]:3000",
-		"capacitor://localhost":        "capacitor://localhost",
-		"chrome-extension://abcdefgh/": "chrome-extension://abcdefgh",
-		"app://.":                      "app://.",
-	} {
+	var table struct {
+		Valid   map[string]string
+		Invalid []string
+	}
+	file, err := os.ReadFile("../client/testdata/origins.json") // as in the tests of the clients
+	if err := errors.Join(err, json.Unmarshal(file, &table)); err != nil || len(table.Valid) == 0 {
+		t.Fatalf("no cases: %v", err)
+	}
+	for _, text := range table.Invalid {
+		if got, err := request.NormalizeOrigin(text); err == nil {
+			t.Errorf("%q is read as %q", text, got)
+		}
+	}
+	for text, want := range table.Valid {
 		if got, err := request.NormalizeOrigin(text); got != want || err != nil {
 			t.Errorf("%s is read as %q, %v", text, got, err)
 		}

@@ -60,14 +60,17 @@ func NormalizeOrigin(text string) (string, error) {
 	if strings.Contains(host, ":") {
 		host = "[" + host + "]"
 	}
-	port := u.Port()
-	if port == "" || u.Scheme == "https" && port == "443" || u.Scheme == "http" && port == "80" {
+	if u.Port() == "" {
 		return u.Scheme + "://" + host, nil
 	}
-	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
+	port, err := strconv.ParseUint(u.Port(), 10, 16)
+	if err != nil || port == 0 {
 		return "", errors.New("the port must be between 1 and 65535")
 	}
-	return u.Scheme + "://" + host + ":" + port, nil
+	if u.Scheme == "https" && port == 443 || u.Scheme == "http" && port == 80 {
+		return u.Scheme + "://" + host, nil
+	}
+	return u.Scheme + "://" + host + ":" + strconv.FormatUint(port, 10), nil
 }
 
 // IsCrossOrigin reports whether a browser has sent a write from a page of an origin that isn't trusted.

@@ -17,7 +17,7 @@ export class Origins {
       throw new TypeError(`trustedOrigins ${JSON.stringify(trusted)}: must be a list such as ["https://app.example.com"]`);
     }
     // For an app's own scheme, `URL.origin` is "null", which every sandboxed frame sends.
-    const asSent = (text: string): string => (/^https?:/i.test(text) ? new URL(text).origin : text.replace(/\/$/, ""));
+    const asSent = (text: string): string => (/^https?:/i.test(text) ? new URL(text).origin : text.replace(/\/+$/, ""));
     this.#trusted = new Set(trusted.map((text) => asSent(text).toLowerCase()));
   }
 
@@ -64,7 +64,8 @@ export function isNavigation(head: Headers): boolean {
   return mode ? mode === "navigate" : (head.get("accept")?.includes("text/html") ?? false);
 }
 
-const isOrigin = (text: string): boolean => /^[a-z][a-z\d+.-]*:\/\/[^*/?#]+\/?$/i.test(text) && URL.canParse(text);
+const isOrigin = (text: string): boolean =>
+  /^[a-z][a-z\d+.-]*:\/\/[^\s*/\\?#@]+\/*$/i.test(text) && URL.canParse(text) && new URL(text).port !== "0";
 
 /**
  * Reports whether a page of another origin has caused this request. Browsers say so in Sec-Fetch-Site. Old browsers

@@ -3,6 +3,7 @@ import { createTwin } from "@holdfast/node/testing";
 import { IncomingMessage } from "node:http";
 import { Socket } from "node:net";
 import { expect, test, vi } from "vitest";
+import entries from "../../../../testdata/origins.json" with { type: "json" }; // as in the tests of nodes and Python
 import { isCrossOrigin } from "../../src/adapter/origin.js";
 
 const shop = "https://shop.example";
@@ -63,7 +64,12 @@ test.each([
   expect(await auth(from(origin)).catch((error) => error.code)).toBe(passes ? null : "cross_origin");
 });
 
-test.each(["null", "file://", "capacitor://*", "app.example"])("trustedOrigins rejects %s", (origin) => {
+test.each(Object.entries(entries.valid))("%j in trustedOrigins lets %s write", async (entry, origin) => {
+  const { auth } = createHoldfast({ client: createTwin(), trustedOrigins: [entry] });
+  expect(await auth(from(origin))).toBeNull();
+});
+
+test.each(entries.invalid)("trustedOrigins rejects %j", (origin) => {
   expect(() => createHoldfast({ client: createTwin(), trustedOrigins: [origin] })).toThrow("must be a list such as");
 });
 

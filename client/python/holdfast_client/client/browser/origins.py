@@ -1,10 +1,43 @@
 """Detects writes from pages of other sites, which could act in the name of a visitor."""
 
+import re
+from ipaddress import IPv6Address
 from typing import Callable, Mapping, Optional
+from unicodedata import normalize
 from urllib.parse import urlsplit
 
 READ_METHODS = ("GET", "HEAD", "OPTIONS", "TRACE")
 SOCKET = "WEBSOCKET"  # stands for the method if an adapter knows that the request belongs to a socket
+
+_DEFAULT_PORTS = {"http": 80, "https": 443}
+_ORIGIN = re.compile(r"([a-z][a-z0-9+.-]*)://(\[[0-9a-f:.]+\]|[^ *%/\\?#@:<>^|\[\]]+)(?::([0-9]*))?/*")
+
+
+def parse_origin(text: str) -> str:
+    """Returns an entry of ``trusted_origins`` as browsers send it, in lower case. Raises a ValueError if it's no origin.
+
+    The nodes and the other clients are tested with the same cases, in ``client/testdata/origins.json``.
+    """
+    fault = ValueError(f'trusted_origins {text!r}: must be scheme://host[:port], such as "https://app.example.com"')
+    match = _ORIGIN.fullmatch(normalize("NFKC", text).lower())
+    if not match or not text.isprintable():
+        raise fault
+    scheme, host, port = match.groups()
+    if port and not 1 <= int(port) <= 65535:
+        raise fault
+    try:
+        host = _ascii_host(host)
+    except ValueError:
+        raise fault from None
+    has_port = port and int(port) != _DEFAULT_PORTS.get(scheme)
+    return f"{scheme}://{host}:{int(port)}" if has_port else f"{scheme}://{host}"
+
+
+def _ascii_host(host: str) -> str:
+    if host.startswith("["):
+        return f"[{IPv6Address(host[1:-1])}]"
+    # Unlike browsers, the codec "idna" turns ß into ss, which is somebody else's domain.
+    return ".".join(each if each.isascii() else "xn--" + each.encode("punycode").decode() for each in host.split("."))
 
 
 def is_write(method: str, headers: Mapping[str, str]) -> bool:
