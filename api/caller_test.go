@@ -97,6 +97,8 @@ func TestAuth_RejectsCrossSiteCookieWrites(t *testing.T) {
 		}
 	})
 	n.Do("POST", "/api/sessions/create/", "{}", AsCookie(tok), Bearer(n.JWT("u1", nil)), "Origin: https://evil.example").WantCode(403, "cross_origin")
+	n.Do("PATCH", "/api/sessions/current/", "{}", AsCookie(tok), "Origin: http://"+strings.Repeat("a", 500)).
+		Has(fmt.Sprintf(`(Origin \"http://%s\", Host \"%s\")`, strings.Repeat("a", 93), n.Addr))
 	n.Do("PATCH", "/api/sessions/current/", `{"a":1}`, AsCookie(tok), "Sec-Fetch-Site: same-origin").Want(200)
 	n.Do("PATCH", "/api/sessions/current/", `{"a":1}`, AsCookie(tok), "Origin: http://"+n.Addr).Want(200)
 	n.Do("PATCH", "/api/sessions/current/", `{"a":1}`, Token(tok), "Origin: https://evil.example").Want(200)

@@ -297,6 +297,10 @@ func TestConsole_RejectsCrossOriginRequests(t *testing.T) {
 			t.Errorf("%s %v: %d %s", test.method, test.header, got.Code, got.Body)
 		}
 	}
+	got := ada.ask("POST", "/api/sessions/by-id/x/", nil, "Origin", "http://other.example:8080")
+	if !strings.Contains(got.Body.String(), `(Origin \"http://other.example:8080\", Host \"`) {
+		t.Errorf("the rejection doesn't name the headers: %s", got.Body)
+	}
 }
 
 func TestLogin_CookieIsSecureWithHTTPS(t *testing.T) {

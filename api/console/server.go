@@ -122,7 +122,9 @@ func (s *Server) routes() *http.ServeMux {
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	setSecurityHeaders(w.Header())
 	if err := s.origins.Check(r); err != nil || isForeignRead(r) {
-		problem(w, http.StatusForbidden, session.ErrCrossOrigin.With("A page of another origin sent this request. If a proxy is in front of the console, set --console-url to its address."))
+		problem(w, http.StatusForbidden, session.ErrCrossOrigin.With(
+			"A page of another origin sent this request (Origin %.100q, Host %.100q). "+
+				"If a proxy is in front of the console, set --console-url to its address.", r.Header.Get("Origin"), r.Host))
 		return
 	}
 	s.mux.ServeHTTP(w, r)

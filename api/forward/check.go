@@ -158,7 +158,8 @@ func (r *checkRequest) isWrite(c *request.Call) bool {
 func (s *Server) rejectCrossSite(c *request.Call, r *checkRequest) error {
 	visitor := http.Request{Method: http.MethodPost, Host: r.host, Header: c.Request.Header, URL: c.Request.URL}
 	if r.isWrite(c) && c.Request.Header.Get("Origin") != r.app.Origin && c.IsCrossOrigin(&visitor) {
-		return session.ErrCrossOrigin.With("A page of another site sent this request. To allow that, an operator can add the site to --trusted-origins.")
+		return session.ErrCrossOrigin.With("A page of another site sent this request (Origin %.100q, Host %.100q). "+
+			"To allow that, an operator can add the site to --trusted-origins.", c.Request.Header.Get("Origin"), r.host)
 	}
 	return nil
 }

@@ -85,6 +85,13 @@ func TestCheck_ReadsOnlyTheNamedProxy(t *testing.T) {
 	}
 }
 
+func TestCheck_RejectionNamesOriginAndHost(t *testing.T) {
+	bob := newSite(t, nil).loggedIn("bob")
+	const query = "app=wiki&proxy=ingress-nginx"
+	bob.check(query, "X-Original-Method: POST", "X-Original-URL: "+wikiURL+"/", "Origin: "+wikiURL+":8443").
+		Want(403).Has(`(Origin \"https://wiki.example:8443\", Host \"wiki.example\")`)
+}
+
 func TestCheck_EnvoyRedirectsOnlyNavigations(t *testing.T) {
 	b := newSite(t, nil).browser()
 	const query, page = "app=wiki&proxy=envoy&uri=/page?a=1&b=%26", "Host: wiki.example|Accept: text/html"

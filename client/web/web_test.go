@@ -158,6 +158,22 @@ func TestHandler_RejectsCrossOriginWrites(t *testing.T) {
 	}
 }
 
+func TestHandler_RejectionNamesOriginAndHost(t *testing.T) {
+	_, sessions := newSite(t, web.Config{})
+	for origin, want := range map[string]string{
+		"http://shop.example:8080":      `(Origin "http://shop.example:8080", Host "shop.example")`,
+		`"` + strings.Repeat("a", 5000): `(Origin "\"` + strings.Repeat("a", 99) + `", Host "shop.example")`,
+	} {
+		request, response := httptest.NewRequest("POST", "http://shop.example/in", nil), httptest.NewRecorder()
+		request.Header.Set("Origin", origin)
+		sessions.Handler(http.NotFoundHandler()).ServeHTTP(response, request)
+		isText := strings.HasPrefix(response.Header().Get("Content-Type"), "text/plain")
+		if response.Code != 403 || !isText || !strings.Contains(response.Body.String(), want) {
+			t.Errorf("%d %v %s, want %s", response.Code, response.Header(), response.Body, want)
+		}
+	}
+}
+
 // RFC 9110 requires the header WWW-Authenticate in answers with status 401. It also requires that HEAD works wherever
 // GET does.
 func TestProtect_SendsWWWAuthenticate(t *testing.T) {

@@ -82,7 +82,7 @@ func TestHandler_ForeignSocketGetsNoSession(t *testing.T) {
 		s.wantUser("ada", "GET", cookie, "Origin: "+origin)
 	}
 	s.wantUser("ada", "GET", cookie, handshake) // not a browser
-	if strings.Count(log.String(), "web.Config.Origins") != 1 {
+	if strings.Count(log.String(), "web.Config.Origins") != 1 || !strings.Contains(log.String(), `Host \"shop.example\"`) {
 		t.Errorf("want one warning, got %q", &log)
 	}
 }

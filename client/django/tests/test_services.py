@@ -459,6 +459,11 @@ class RestTests(TestCase):
                 self.assertEqual(SessionService.validate_session(answer.data["token"]).user, self.ada)
                 self.assertEqual(SessionService.validate_session(cookie).user, mine)
 
+    def test_a_login_without_a_cookie_names_origin_and_host(self) -> None:
+        with self.assertLogs("django_holdfast", "WARNING") as logs:
+            self.browser.post("/api/login/", HTTP_ORIGIN="http://shop.example:8080", HTTP_HOST="shop.example")
+        self.assertIn('(Origin "http://shop.example:8080", Host "shop.example")', logs.output[0])
+
     def test_a_visitor_who_follows_a_link_or_comes_back_from_an_identity_provider_is_logged_in(self):
         headers = {"HTTP_REFERER": "https://login.example/", "HTTP_SEC_FETCH_SITE": "cross-site"}
         self.browser.get("/api/login/", **headers)

@@ -93,6 +93,7 @@ class SocketTests(unittest.TestCase):
         with self.assertLogs("holdfast_client", "WARNING") as log:
             self.assertEqual([user(Origin="https://blog.example"), user(Origin="null")], [None, None])
         self.assertEqual(["trusted_origins" in line for line in log.output], [True])
+        self.assertIn('(Origin "https://blog.example", Host "localhost")', log.output[0])
         self.assertIsNone(user(Cookie=cookie + "; holdfast-acting=ended"))
 
     def test_each_event_sees_a_logout(self) -> None:

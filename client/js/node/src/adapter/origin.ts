@@ -8,6 +8,20 @@ export interface OriginOption {
   anyOrigin?: boolean | undefined;
 }
 
+const IF_YOURS =
+  "If the page is yours, list its origin in trustedOrigins, or have your proxy pass on Host with its port.";
+
+/** Returns the warning for a WebSocket from a page of another origin. */
+export const foreignSocketWarning = (head: Headers): string =>
+  `a WebSocket from another origin got no session (${originAndHost(head)}). ${IF_YOURS}`;
+
+/** Quotes the headers that didn't match. Anybody can send them, and an app may put the message into a page or a log. */
+function originAndHost(head: Headers): string {
+  const quoted = (name: string): string =>
+    `${name} "${(head.get(name) ?? "").slice(0, 100).replace(/[^\w.:/[\], -]/g, "?")}"`;
+  return ["Origin", "Host", ...(head.has("x-forwarded-host") ? ["X-Forwarded-Host"] : [])].map(quoted).join(", ");
+}
+
 /** The origins whose pages may send writes with a visitor's cookie: that of the request itself, and the trusted ones. */
 export class Origins {
   readonly #trusted: ReadonlySet<string>;
@@ -27,7 +41,7 @@ export class Origins {
     const mayBeRead = method === "unknown" && !head.has("content-length") && !head.has("transfer-encoding");
     if (isWrite(method, head) && !mayBeRead && !opensSocket(head) && this.#isUntrusted(head)) {
       const detail =
-        "This write came from a page of another origin. To allow it, list that origin in trustedOrigins. " +
+        `This write came from a page of another origin (${originAndHost(head)}). ${IF_YOURS} ` +
         "A login callback that checks its own state can pass { anyOrigin: true } to auth or signIn instead.";
       throw new HoldfastError({ code: "cross_origin", status: 403, detail });
     }

@@ -83,6 +83,16 @@ test("another origin's WebSocket gets no session, and one warning", async () => 
   }
   expect(users).toEqual(["ada", "ada", undefined, undefined]);
   expect(warn.mock.calls).toEqual([[expect.stringContaining("trustedOrigins")]]);
+  expect(warn.mock.calls[0]?.[0]).toContain('(Origin "https://blog.shop.example", Host "shop.example")');
+});
+
+test.each<[Record<string, string>, string]>([
+  [{ origin: `${shop}:8080` }, `(Origin "${shop}:8080", Host "shop.example")`],
+  [{ "x-forwarded-host": "a, b" }, '(Origin "null", Host "shop.example", X-Forwarded-Host "a, b")'],
+  [{ origin: `<b>"&'\x85` }, '(Origin "?b?????", '],
+  [{ origin: "a".repeat(101) }, `(Origin "${"a".repeat(100)}", `],
+])("the rejection of a write names its headers as short, plain text: %#", async (headers, named) => {
+  await expect(createHoldfast({ client: createTwin() }).auth(from("null", headers))).rejects.toThrow(named);
 });
 
 test("after an impersonation has ended, a write warns once how staff gets back", async () => {

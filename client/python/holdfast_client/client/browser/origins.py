@@ -2,7 +2,7 @@
 
 import re
 from ipaddress import IPv6Address
-from typing import Callable, Mapping, Optional
+from typing import Callable, Mapping
 from unicodedata import normalize
 from urllib.parse import urlsplit
 
@@ -11,10 +11,11 @@ SOCKET = "WEBSOCKET"  # stands for the method if an adapter knows that the reque
 
 _DEFAULT_PORTS = {"http": 80, "https": 443}
 _ORIGIN = re.compile(r"([a-z][a-z0-9+.-]*)://(\[[0-9a-f:.]+\]|[^ *%/\\?#@:<>^|\[\]]+)(?::([0-9]*))?/*")
+_UNUSUAL = re.compile(r"[^\w.:/\[\], -]", re.ASCII)
 
 
 def parse_origin(text: str) -> str:
-    """Returns an entry of ``trusted_origins`` as browsers send it, in lower case. Raises a ValueError if it's no origin.
+    """Returns an entry of ``trusted_origins`` as browsers send it, in lower case. Raises a ValueError if it's invalid.
 
     The nodes and the other clients are tested with the same cases, in ``client/testdata/origins.json``.
     """
@@ -53,22 +54,35 @@ def is_navigation(headers: Mapping[str, str]) -> bool:
     return mode == "navigate" if mode else "text/html" in headers.get("accept", "")
 
 
-def other_site(method: str, headers: Mapping[str, str], is_own: Callable[[str], bool]) -> Optional[str]:
-    """Returns None if a request is allowed, and otherwise the origin of the page that has sent it.
+def is_foreign(method: str, headers: Mapping[str, str], is_own: Callable[[str], bool]) -> bool:
+    """Reports whether a request is a write from a page of another origin.
 
     ``headers`` has lower-case names. ``is_own`` reports whether an origin belongs to the application. A request without
     an origin is allowed, because it does not come from a browser. A read is always allowed: visitors follow links, and
     identity providers redirect them back with a GET.
     """
     if not is_write(method, headers):
-        return None
+        return False
     site = headers.get("sec-fetch-site")
     if site in ("same-origin", "none"):  # "none" means that the user has entered the address
-        return None
-    origin = headers.get("origin") or _origin_of(headers.get("referer") or "")
-    if not origin:
-        return "an unknown site" if site else None
-    return None if is_own(origin) else origin
+        return False
+    origin = _page_origin(headers)
+    return not is_own(origin) if origin else bool(site)
+
+
+def origin_and_host(headers: Mapping[str, str]) -> str:
+    """Quotes the headers that didn't match. Anybody can send them, and an app may put the message into a page or a log.
+
+    ``headers`` has lower-case names.
+    """
+    values = {"Origin": _page_origin(headers), "Host": headers.get("host", "")}
+    if "x-forwarded-host" in headers:
+        values["X-Forwarded-Host"] = headers["x-forwarded-host"]
+    return ", ".join(f'{name} "{_UNUSUAL.sub("?", value[:100])}"' for name, value in values.items())
+
+
+def _page_origin(headers: Mapping[str, str]) -> str:
+    return headers.get("origin") or _origin_of(headers.get("referer") or "")
 
 
 def _origin_of(url: str) -> str:
