@@ -1,5 +1,5 @@
 import type { Holdfast } from "../holdfast.js";
-import type { Exchange } from "../options.js";
+import type { Exchange, HoldfastOptions } from "../options.js";
 
 /** Options of all session stores. */
 export interface StoreOptions {
@@ -23,4 +23,18 @@ export interface StoreOptions {
    * "local" needs no request to the leader, but is correct only if one process handles all requests of a user.
    */
   consistency?: "local" | "strong" | undefined;
+}
+
+const clientOptions: readonly (keyof HoldfastOptions)[] = ["addresses", "key", "timeout", "attemptTimeout", "warn"];
+
+/** Throws if a store has an option that it would ignore, and so use another cluster or key than the caller meant. */
+export function rejectClientOptions(options: StoreOptions): void {
+  if (Reflect.get(options, "client")) {
+    throw new TypeError("a session store has no option `client`: pass your Holdfast client as `holdfast`");
+  }
+  const name = clientOptions.find((each) => Reflect.get(options, each) !== undefined);
+  if (name) {
+    const remedy = `pass it to the client, as in { holdfast: new Holdfast({ ${name} }) }`;
+    throw new TypeError(`a session store has no option \`${name}\`: ${remedy}`);
+  }
 }

@@ -5,7 +5,7 @@ import type { Client, StoreItems, StoreReading, StoreTouching, ValuePage } from 
 import type { Item, Items, SetOptions, Value } from "../surface.js";
 import type { Request } from "../transport/request.js";
 import type { Session } from "../types.js";
-import type { StoreOptions } from "./options.js";
+import { rejectClientOptions, type StoreOptions } from "./options.js";
 import { Seal, utf8 } from "./seal.js";
 
 /** The SHA-256 of a key. It is sent to the cluster instead of the key. */
@@ -70,9 +70,7 @@ export class Texts {
 
   /** If `source` is given, the values contain tokens, and cannot be stored without a secret. */
   constructor(framework: string, options: StoreOptions, source?: SecretSource) {
-    if (Reflect.get(options, "client")) {
-      throw new TypeError("a session store has no option `client`: pass your Holdfast client as `holdfast`");
-    }
+    rejectClientOptions(options);
     this.#holdfast = options.holdfast ?? new Holdfast({ fetch: options.fetch, transport: options.transport });
     this.#items = this.#holdfast.items(options.namespace ?? framework) as StoreItems;
     this.#options = options;
