@@ -1,4 +1,5 @@
 import type { HoldfastError } from "./errors.js";
+import { Timer } from "./timer.js";
 
 /** Milliseconds without an answer after which a warning is logged, and between two of these warnings. */
 const silentTime = 1000;
@@ -69,7 +70,7 @@ export class Warnings {
 /** The time for which a call or a stream waits for an answer. `report` is called after a second. */
 export class Wait {
   readonly #report: () => void;
-  #timer: ReturnType<typeof setTimeout> | undefined;
+  #timer: Timer | undefined;
 
   constructor(report: () => void) {
     this.#report = report;
@@ -77,12 +78,11 @@ export class Wait {
 
   /** Does nothing if the wait has already begun. */
   begin(): void {
-    this.#timer ??= setTimeout(this.#report, silentTime);
-    this.#timer.unref?.();
+    this.#timer ??= new Timer(this.#report, silentTime);
   }
 
   end(): void {
-    clearTimeout(this.#timer);
+    this.#timer?.clear();
     this.#timer = undefined;
   }
 }

@@ -1,5 +1,6 @@
 import { importJWK, type CryptoKey, type JWK } from "jose";
 import type { HoldfastOptions } from "../options.js";
+import { timeoutSignal } from "../timer.js";
 import { Transport } from "../transport/transport.js";
 
 /** Milliseconds after which the keys are read again. */
@@ -42,7 +43,7 @@ export class Keys {
   async #renew(): Promise<void> {
     this.#asked = performance.now();
     try {
-      this.#keys = await this.#fetch(this.#keys && AbortSignal.timeout(renewalTimeout));
+      this.#keys = await this.#fetch(this.#keys && timeoutSignal(renewalTimeout));
       this.#read = performance.now();
     } catch (error) {
       if (!this.#keys) {

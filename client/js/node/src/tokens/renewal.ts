@@ -1,4 +1,5 @@
 import { HoldfastError } from "../errors.js";
+import { timeoutSignal } from "../timer.js";
 import type { ShortToken } from "../types.js";
 
 /** Milliseconds between two attempts to renew a token that is still valid, and the timeout of such an attempt. */
@@ -43,7 +44,7 @@ export class Renewal {
     }
     this.#tried = now();
     try {
-      return await this.#renew(AbortSignal.timeout(renewalTimeout));
+      return await this.#renew(timeoutSignal(renewalTimeout));
     } catch (error) {
       if (isRefusal(error)) {
         this.#token = undefined;

@@ -1,4 +1,5 @@
 import { UnavailableError } from "../errors.js";
+import { Timer } from "../timer.js";
 
 /** If the caller aborts a call after this many milliseconds without a response, the node counts as failed. */
 const slowTime = 1000;
@@ -20,7 +21,7 @@ export class AttemptTimeout {
   #stop: ((timedOut?: boolean) => void) | undefined;
   readonly #caller: AbortSignal | undefined;
   readonly #abort = (): void => this.#stop?.(this.callerTimedOut);
-  #timer: ReturnType<typeof setTimeout> | undefined;
+  #timer: Timer | undefined;
   readonly #began = performance.now();
   #expired = false;
 
@@ -41,13 +42,13 @@ export class AttemptTimeout {
   readonly onAbort = (stop: () => void): void => void (this.#stop = stop);
 
   renew(ms: number): void {
-    clearTimeout(this.#timer);
+    this.#timer?.clear();
     this.#wait(0, ms, ms);
   }
 
   /** Lets an attempt that has just begun end before `ms`, as soon as `shouldLeave` returns true. */
   leaveIf(shouldLeave: Patience["shouldLeave"], ms: number): void {
-    clearTimeout(this.#timer);
+    this.#timer?.clear();
     this.#wait(0, firstLook, ms, shouldLeave);
   }
 
@@ -57,12 +58,11 @@ export class AttemptTimeout {
       this.#expired = until >= ms || shouldLeave!(until);
       this.#expired ? this.#stop?.(true) : this.#wait(until, until + lookInterval, ms, shouldLeave);
     };
-    this.#timer = setTimeout(look, Math.min(until, ms) - waited);
-    this.#timer.unref?.(); // the timer need not keep the process alive, because the connection does
+    this.#timer = new Timer(look, Math.min(until, ms) - waited);
   }
 
   end(): void {
-    clearTimeout(this.#timer);
+    this.#timer?.clear();
     this.#caller?.removeEventListener("abort", this.#abort);
   }
 
