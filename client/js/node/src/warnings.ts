@@ -18,6 +18,7 @@ export class Warnings {
   readonly log: (message: string) => void;
   readonly #addresses: readonly string[];
   #last = -Infinity;
+  #hasCheckedProxy = false;
 
   constructor(log: ((message: string) => void) | undefined, addresses: readonly string[]) {
     this.log = logWith(log);
@@ -34,16 +35,20 @@ export class Warnings {
   }
 
   /**
-   * Reports that the proxy in HTTP_PROXY sees the key. Bun and Deno use it for all http addresses, as does Node.js with
-   * NODE_USE_ENV_PROXY, and a program cannot prevent that.
+   * Reports once that the proxy in HTTP_PROXY sees the key. Bun and Deno use it for all http addresses, as does the
+   * `fetch` of Node.js with NODE_USE_ENV_PROXY, and a program cannot prevent that.
    */
-  keyProxied(): void {
+  keyProxied(usesFetch: boolean): void {
     const env = globalThis.process?.env ?? {};
-    const inUse = "Bun" in globalThis || "Deno" in globalThis || env["NODE_USE_ENV_PROXY"] === "1";
+    const inUse = "Bun" in globalThis || "Deno" in globalThis || (usesFetch && env["NODE_USE_ENV_PROXY"] === "1");
+    if (!inUse || this.#hasCheckedProxy) {
+      return;
+    }
+    this.#hasCheckedProxy = true;
     const direct = (env["no_proxy"] || env["NO_PROXY"] || "").split(/[\s,]+/).filter(Boolean);
     const hosts = this.#addresses.filter((address) => address.startsWith("http:")).map((address) => new URL(address).hostname);
     const proxied = hosts.filter((host) => !direct.some((name) => name === "*" || host.endsWith(name)));
-    if (inUse && (env["http_proxy"] || env["HTTP_PROXY"]) && proxied.length > 0) {
+    if ((env["http_proxy"] || env["HTTP_PROXY"]) && proxied.length > 0) {
       this.log(`the proxy in HTTP_PROXY sees HOLDFAST_KEY: add ${proxied.join()} to NO_PROXY`);
     }
   }

@@ -1,8 +1,9 @@
 import { Holdfast, type HoldfastOptions } from "@holdfast/node";
 import { HoldfastStore } from "@holdfast/node/express-session";
+import { httpTransport } from "@holdfast/node/http";
 import { createHoldfast } from "@holdfast/node/routes";
 import { createVerifier } from "@holdfast/node/tokens";
-import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 
 const log = vi.spyOn(console, "warn");
 /** Returns what has been logged since the last call. */
@@ -63,6 +64,24 @@ test.for([
   new Holdfast({ addresses: ["n1:80", "n2:80", "https://n3"], key: "hfk_key" });
   vi.unstubAllEnvs();
   expect(logged()).toEqual(hosts ? [`the proxy in HTTP_PROXY sees HOLDFAST_KEY: add ${hosts} to NO_PROXY`] : []);
+});
+
+test("a proxy is named only once fetch is in use", async () => {
+  onTestFinished(() => void (vi.unstubAllEnvs(), vi.unstubAllGlobals()));
+  const variables = { HTTP_PROXY: "http://proxy:3128", NODE_USE_ENV_PROXY: "1", NO_PROXY: "", no_proxy: "" };
+  Object.entries({ ...variables, HOLDFAST_KEY: "hfk_key" }).forEach(([name, value]) => vi.stubEnv(name, value));
+  vi.stubGlobal("fetch", async () => Response.json({ code: "forbidden" }, { status: 403 }));
+  const warning = [expect.stringContaining("the proxy in HTTP_PROXY sees HOLDFAST_KEY")];
+
+  new HoldfastStore();
+  const holdfast = new Holdfast({ transport: httpTransport() });
+  expect(logged()).toEqual([]);
+  for (const expected of [warning, []]) {
+    await expect(holdfast.events()[Symbol.asyncIterator]().next()).rejects.toThrow();
+    expect(logged(), "a stream").toEqual(expected);
+  }
+  new HoldfastStore({ fetch });
+  expect(logged()).toEqual(warning);
 });
 
 describe("an outage", () => {

@@ -62,9 +62,6 @@ export class Transport {
     this.warnings = new Warnings(options.warn, addresses);
     this.nodes = new Nodes(addresses, (node) => this.#ready(node));
     this.key = parseKey(options.key ?? env["HOLDFAST_KEY"]);
-    if (this.key) {
-      this.warnings.keyProxied();
-    }
     this.timeout = options.timeout ?? defaultTimeout;
     this.#attemptTimeout = options.attemptTimeout ?? 6_000;
     // Read the global `fetch` for each call, because frameworks and tests replace it.
@@ -72,6 +69,9 @@ export class Transport {
     if (!options.fetch) {
       this.#exchange = options.transport;
       this.#batches = this.key && canShareRequests(!options.transport) ? new Batches((...attempt) => this.#attempt(...attempt), this.key) : undefined;
+    }
+    if (this.key) {
+      this.warnings.keyProxied(!this.#exchange);
     }
   }
 
@@ -146,6 +146,9 @@ export class Transport {
 
   /** Sends one request to one node. The caller must read the response's body. */
   send(node: string, request: Request, timeout: AttemptTimeout): Promise<Response> {
+    if (this.key && this.#exchange) {
+      this.warnings.keyProxied(true); // event streams use `fetch` in spite of the option `transport`
+    }
     const init = {
       method: request.method,
       headers: { "Accept-Encoding": "identity", ...request.headers }, // compression by a proxy would change the ETag
