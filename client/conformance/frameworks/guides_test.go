@@ -45,10 +45,8 @@ const devicesSection = "## Show a user's devices"
 
 // guides write an application into a directory, and return its command, followed by the arguments of onPhone.
 var guides = map[string]func(t *testing.T, dir string) (command, args []string){
-	"Express": func(t *testing.T, dir string) (command, args []string) {
-		save(t, dir, "shop.mjs", codeIn(t, "express.md", "Save this", "js")+codeIn(t, "express.md", devicesSection, "js"))
-		return tool("node", "shop.mjs")(t), []string{"/login", "/devices", "ada", "lighthouse"}
-	},
+	"Express":   expressGuide("express"),
+	"Express 4": expressGuide("express-4"),
 	"FastAPI": func(t *testing.T, dir string) (command, args []string) {
 		save(t, dir, "shop.py", codeIn(t, "python.md", "### FastAPI", "python")+codeIn(t, "python.md", devicesSection, "python"))
 		return tool("uvicorn", "shop:app", "--host=$HOST", "--port=$PORT")(t), []string{"/login", "/devices", newUser(), "countess"}
@@ -75,6 +73,18 @@ var guides = map[string]func(t *testing.T, dir string) (command, args []string){
 			exec "$0" manage.py runserver --noreload $HOST:$PORT`
 		return []string{"sh", "-c", script, toolPath(t, "python")}, []string{"/admin/login/", "/devices/", "ada", "countess"}
 	},
+}
+
+// expressGuide returns the entry of guides for one of the packages of Express.
+func expressGuide(express string) func(t *testing.T, dir string) (command, args []string) {
+	return func(t *testing.T, dir string) (command, args []string) {
+		code := codeIn(t, "express.md", "Save this", "js") + codeIn(t, "express.md", devicesSection, "js")
+		save(t, dir, "shop.mjs", strings.NewReplacer(
+			`from "express"`, `from "`+express+`"`,
+			`"ada"`, `"`+express+`"`, // the guides share a cluster, so each needs its own user
+		).Replace(code))
+		return tool("node", "shop.mjs")(t), []string{"/login", "/devices", express, "lighthouse"}
+	}
 }
 
 func save(t *testing.T, dir, name, code string) {

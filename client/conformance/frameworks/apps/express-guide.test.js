@@ -6,6 +6,7 @@ import { NestFactory } from "@nestjs/core";
 import { RedisStore } from "connect-redis";
 import cookieSession from "cookie-session";
 import express from "express";
+import express4 from "express-4";
 import session from "express-session";
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
@@ -55,7 +56,13 @@ async function serve(t, app, jar = {}) {
   return { server, url, jar, get };
 }
 
-test("Passport", async (t) => {
+/** Runs a test with Express 5, and with Express 4, which doesn't catch the errors of async routes. */
+function testBoth(name, run) {
+  test(`${name}, in Express 5`, (t) => run(t, express));
+  test(`${name}, in Express 4`, (t) => run(t, express4));
+}
+
+testBoth("Passport", async (t, express) => {
   const app = express();
   await sample("Passport", { app, session, passport, HoldfastStore, findUser: async () => ({ name: "Ada" }) });
   passport.serializeUser((user, done) => done(null, user.id));
@@ -65,7 +72,25 @@ test("Passport", async (t) => {
   assert.equal((await holdfast.user("passport").revokeAll()).revoked, 1);
 });
 
-test("a password change and a reset", async (t) => {
+testBoth("a route that fails", async (t, express) => {
+  const store = newStore();
+  const app = express().set("env", "test"); // logs no errors
+  app.use(session({ store, ...settings }), express.urlencoded({ extended: false }));
+  const resetPassword = () => Promise.reject(new Error("the token has expired"));
+  for (const heading of ["Change a password", "Reset a password", "Show a user's devices"]) {
+    await sample(heading, { app, store, changePassword() {}, resetPassword });
+  }
+  const { url, jar, get } = await serve(t, app);
+  for (const [path, status] of [["/password", 401], ["/reset", 500], ["/devices", 401]]) {
+    const response = await fetch(url + path, { method: "POST", body: new URLSearchParams({ id: "stale" }) });
+    assert.equal(response.status, status, path);
+  }
+  await get("/set?userId=failure");
+  t.mock.method(store, "devices", () => Promise.reject(new Error("no node responds")));
+  assert.equal((await fetch(`${url}/devices`, { headers: jar })).status, 500);
+});
+
+testBoth("a password change and a reset", async (t, express) => {
   const store = newStore();
   const app = express().use(session({ store, ...settings }));
   await sample("Change a password", { app, store, changePassword() {} });
@@ -91,7 +116,7 @@ test("NestJS", async (t) => {
   assert.equal(await get("/set"), "");
 });
 
-test("Socket.IO", async (t) => {
+testBoth("Socket.IO", async (t, express) => {
   const [app, store] = [express(), newStore()];
   const { server, url, jar, get } = await serve(t, app.use(session({ store, ...settings })));
   const io = new Server(server);
@@ -204,7 +229,7 @@ function visitor(url) {
   };
 }
 
-test("the migration from cookie-session", async (t) => {
+testBoth("the migration from cookie-session", async (t, express) => {
   process.env.OLD_SECRET = "old secret";
   const before = await shop(t, express().use(cookieSession({ name: "session", keys: [process.env.OLD_SECRET] })));
   const ada = new Map();

@@ -1,7 +1,7 @@
 import type { Holdfast } from "@holdfast/node";
 import type { HoldfastStore } from "@holdfast/node/express-session";
 import { createTwin } from "@holdfast/node/testing";
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
@@ -18,8 +18,11 @@ const examples = (document: string, heading = ""): string[] => {
   return Array.from(text.slice(text.indexOf(heading)).matchAll(/```js\n([\s\S]*?)```/g), ([, code]) => code!);
 };
 
-const run = (code: string): Promise<Record<string, unknown>> => {
-  writeFileSync(program, code);
+/** The packages of Express 5 and 4. Express 4 doesn't catch the errors of async routes. */
+const versions = ["express", "express-4"];
+
+const run = (code: string, express = "express"): Promise<Record<string, unknown>> => {
+  writeFileSync(program, code.replace('from "express"', `from "${express}"`));
   return import(/* @vite-ignore */ `${program.pathname}?${crypto.randomUUID()}`);
 };
 
@@ -61,11 +64,12 @@ function failOnce(store: unknown): void {
 }
 const retryForm = /<form method="post">.*may still be logged in/;
 
-test("the shop of docs/express.md lets ada in, and out everywhere", { timeout: 60_000 }, async () => {
+test.each(versions)("the shop of docs/express.md lets ada in, and out everywhere: %s", async (express) => {
   await useRealNodes();
   const listen = vi.spyOn(Server.prototype, "listen");
   const guide = "../../../../../docs/express.md";
-  const { store } = await run(`${examples(guide)[0]}${examples(guide, "## Show a user's devices")[0]}export { store };`);
+  const devices = examples(guide, "## Show a user's devices")[0];
+  const { store } = await run(`${examples(guide)[0]}${devices}export { store };`, express);
   const server = listen.mock.contexts.at(-1) as Server;
   const ask = async (path: string, form?: Record<string, string>): Promise<string> => {
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`;
@@ -81,6 +85,7 @@ test("the shop of docs/express.md lets ada in, and out everywhere", { timeout: 6
   const [, id] = /value="(\w+)" required>[^<]*\(this device\)/.exec(await ask("/devices"))!;
   await ask("/devices", { id: id! });
   expect(await ask("/devices")).toMatch(/Redirecting to \/$/);
+  expect(await ask("/devices", { id: id! }), "a stale form").toContain("Error");
   expect(await ask("/")).toContain("Log in");
   await ask("/login", { user: "ada", password: "lighthouse" });
   for (const path of ["/logout", "/logout-everywhere"]) {
@@ -94,7 +99,11 @@ test("the shop of docs/express.md lets ada in, and out everywhere", { timeout: 6
   server.close();
 });
 
-test.each([true, false])("examples/express-shop logs in and out with a provider (always asks: %s)", { timeout: 60_000 }, async (asks) => {
+test.each([
+  [true, "express"],
+  [false, "express"],
+  [true, "express-4"],
+])("examples/express-shop logs in and out with a provider (always asks: %s): %s", async (asks, express) => {
   await useRealNodes();
   const home = "https://shop.example";
   const provider = new Provider({
@@ -107,7 +116,7 @@ test.each([true, false])("examples/express-shop logs in and out with a provider 
   Object.entries(settings).forEach(([name, value]) => vi.stubEnv(name, value));
   const listen = vi.spyOn(Server.prototype, "listen");
   const shop = readFileSync(new URL("../../../../../examples/express-shop/shop.mjs", import.meta.url), "utf8");
-  const { store } = await run(`${shop.replace("PASSWORD = true", `PASSWORD = ${asks}`)}export { store };`);
+  const { store } = await run(`${shop.replace("PASSWORD = true", `PASSWORD = ${asks}`)}export { store };`, express);
   const server = listen.mock.contexts.at(-1) as Server;
   const site = balance(server);
   vi.stubGlobal("fetch", (url: string | URL, init?: RequestInit) => {
@@ -132,6 +141,16 @@ test.each([true, false])("examples/express-shop logs in and out with a provider 
     expect(await see(browser)).toContain("You are logged in.");
     return browser;
   };
+
+  const working = globalThis.fetch;
+  vi.stubGlobal("fetch", () => Promise.reject(new Error("the provider is down")));
+  for (const [path, form] of [["/account"], ["/logout", {}], ["/backchannel-logout", {}]] as const) {
+    expect((await ask(new Browser(), path, form)).status, path).toBe(500);
+  }
+  vi.stubGlobal("fetch", working);
+  const guest = new Browser();
+  const state = new URL(await see(guest)).searchParams.get("state");
+  expect((await ask(guest, `/login/callback?state=${state}&code=wrong`)).status).toBe(500);
 
   const [laptop, phone] = [await logIn("ada"), await logIn("ada")];
   await provider.logOut(laptop);
@@ -185,9 +204,9 @@ test.each([true, false])("examples/express-shop logs in and out with a provider 
   server.close();
 });
 
-test("the server of docs/react.md keeps the session of a React application", async () => {
+test.each(versions)("the server of docs/react.md keeps the session of a React application: %s", async (express) => {
   const listen = vi.spyOn(Server.prototype, "listen");
-  await run(examples("../../../../../docs/react.md")[0]!.replace("listen(3001)", "listen(0)"));
+  await run(examples("../../../../../docs/react.md")[0]!.replace("listen(3001)", "listen(0)"), express);
   const server = listen.mock.contexts.at(-1) as Server;
   const browser = new Browser();
   const ask = async (method: string, path: string, body?: object, from = "same-origin") => {
@@ -207,6 +226,7 @@ test("the server of docs/react.md keeps the session of a React application", asy
   expect(await ask("POST", "/api/session/refresh")).toEqual([200, "dark"]);
   vi.stubGlobal("fetch", () => Response.json({ code: "key_invalid" }, { status: 401 }));
   expect(await ask("GET", "/api/session"), "a wrong key is no log out").toEqual([503, undefined]);
+  expect((await ask("GET", "/api/orders"))[0]).toBeGreaterThanOrEqual(500);
   vi.stubGlobal("fetch", cluster);
   expect(await ask("DELETE", "/api/session")).toEqual([204, undefined]);
   expect(await ask("GET", "/api/session")).toEqual([401, undefined]);
@@ -230,16 +250,27 @@ test("the example of the project's README logs ada in and out", async () => {
   expect(await (holdfast as Holdfast).session(token as string).get()).toBeNull();
 });
 
-test("the routes of the reference list and end devices", async () => {
+test.each(versions)("the routes of the reference list and end devices: %s", async (express) => {
   const before = `import express from "express"; const app = express(); const checkPassword = () => "ada";`;
-  const { server } = await run(`${before}\n${examples("../../../../../docs/javascript.md", "## Sessions in any framework")[0]}export const server = app.listen(0);`);
+  const [routes] = examples("../../../../../docs/javascript.md", "## Sessions in any framework");
+  const { server } = await run(`${before}\n${routes}export const server = app.listen(0);`, express);
   onTestFinished(() => void (server as Server).close());
   const browser = new Browser();
   const ask = (method: string, path: string): Promise<Response> =>
     browser.ask(network, `http://127.0.0.1:${((server as Server).address() as AddressInfo).port}${path}`, undefined, { method });
+  expect((await ask("GET", "/devices")).status).toBe(401);
+  expect((await ask("DELETE", `/devices/${crypto.randomUUID()}`)).status).toBe(401);
   await ask("POST", "/login");
   const [device] = (await (await ask("GET", "/devices")).json()) as { id: string }[];
   expect(device).toMatchObject({ user_id: "ada", is_current: true });
   expect((await ask("DELETE", `/devices/${crypto.randomUUID()}`)).status).toBe(404);
   expect((await ask("DELETE", `/devices/${device!.id}`)).status).toBe(204);
+});
+
+test("every async Express route in the manual takes `next`", () => {
+  const docs = new URL("../../../../../docs/", import.meta.url);
+  for (const page of readdirSync(docs).filter((name) => name.endsWith(".md"))) {
+    const routes = readFileSync(new URL(page, docs), "utf8").match(/^ *(app|router)\.\w+\(.*async \(.*, res\w*\).*/gm);
+    expect(routes, page).toBeNull();
+  }
 });
