@@ -3,7 +3,7 @@
 import logging
 import sys
 from http import HTTPStatus
-from typing import Any, Callable, Optional
+from typing import Any, Callable, Optional, Set
 
 from django.conf import settings
 from django.contrib.sessions import middleware
@@ -13,6 +13,7 @@ from django.core.signals import got_request_exception
 from django.dispatch import receiver
 from django.http import HttpRequest, HttpResponse
 from django.utils.cache import patch_vary_headers
+from django.utils.functional import cached_property
 
 from ._site.conf import setting
 from ._site.requests import authorization, state_of
@@ -74,6 +75,11 @@ class SessionMiddleware(middleware.SessionMiddleware):
     disks are nearly full. Browsers keep their cookies, so nobody is logged out.
     """
 
+    @cached_property
+    def _key_readers(self) -> Set[object]:
+        """The views that have read ``session_key`` on an event loop. None stands for the middleware before them."""
+        return set()
+
     def process_request(self, request):
         super().process_request(request)
         ending.begin_request()
@@ -86,11 +92,14 @@ class SessionMiddleware(middleware.SessionMiddleware):
         if isinstance(request.session, SessionStore):
             request.session._request = request
         owner.watch(request)
+        owner.load_ahead(request, None, self._key_readers)
 
     def process_view(self, request: HttpRequest, view: Callable[..., Any], *_: Any) -> None:
         Visit(request).begin_view()
-        if iscoroutinefunction(view):
+        is_async = iscoroutinefunction(view)
+        if is_async:
             Visit(request).read_ahead(SessionService.validate_session)
+        owner.load_ahead(request, view, self._key_readers, is_likely=is_async and bool(Visit(request).token()[0]))
 
     def process_exception(self, request, exception):
         if is_outage(exception):

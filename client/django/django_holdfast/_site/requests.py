@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Any, TypeVar
+from contextlib import contextmanager
+from typing import Any, Iterator, TypeVar
+
+from django.core.handlers.asgi import ASGIRequest
+from django.db import connections
 
 _State = TypeVar("_State")
 
@@ -25,3 +29,19 @@ def state_of(request: Any, kind: type[_State]) -> _State:
     if not isinstance(getattr(request, name, None), kind):
         setattr(request, name, kind())
     return getattr(request, name)
+
+
+@contextmanager
+def releasing_connections(request: Any) -> Iterator[None]:
+    """Releases the database connections that a read before the view has opened. The view may need no database, and a
+    stream would hold a connection until it ends.
+    """
+    unused = [each for each in connections.all() if each.connection is None]
+    try:
+        yield
+    finally:
+        for each in unused:
+            if isinstance(request, ASGIRequest):  # no later request reuses it, whatever CONN_MAX_AGE says
+                each.close()
+            else:
+                each.close_if_unusable_or_obsolete()

@@ -5,12 +5,11 @@ from __future__ import annotations
 import time
 from typing import Any, Callable, Optional
 
-from django.core.handlers.asgi import ASGIRequest
-from django.db import DatabaseError, InterfaceError, connections
+from django.db import DatabaseError, InterfaceError
 
 from .._site import guards
 from .._site.conf import setting
-from .._site.requests import authorization, plain, state_of
+from .._site.requests import authorization, plain, releasing_connections, state_of
 from ..client import HoldfastError
 from ..client.browser.cookies import ACTING_WARNING, session_id
 from ..client.errors import is_outage
@@ -139,23 +138,15 @@ class Visit:
         guards.note_token(request, False)
 
     def read_ahead(self, validate: Validate) -> None:
-        """Reads the session for a view that can't wait for the cluster. The view may be public, and may need no
-        database: a stream would otherwise hold a connection until it ends.
-        """
+        """Reads the session for a view that can't wait for the cluster. The view may be public."""
         if "user_session" in vars(self._request):
             return
         was_used = guards.has_used_token(self._request)
-        unused = [each for each in connections.all() if each.connection is None]
         try:
-            self._state.found = self._find(validate)
+            with releasing_connections(self._request):
+                self._state.found = self._find(validate)
         except (DatabaseError, InterfaceError) as error:
             self._state.found = None, error
-        finally:
-            for each in unused:
-                if isinstance(self._request, ASGIRequest):  # no later request reuses it, whatever CONN_MAX_AGE says
-                    each.close()
-                else:
-                    each.close_if_unusable_or_obsolete()
         guards.note_token(self._request, was_used)
 
     def _find(self, validate: Validate) -> tuple[UserSession | None, Exception | None]:
