@@ -15,6 +15,6 @@ export interface Site<Data extends object> {
   readonly streamLimit?: StreamLimit;
   readonly lateTokens: WeakMap<object, string>;
   addressOf(headers: Headers, connection?: Connection): string | undefined;
-  warnOnce(message: string): void;
+  warnOnce(message: string, subject?: string): void;
   warnOfRejectedCookie(headers: Headers): void;
 }
