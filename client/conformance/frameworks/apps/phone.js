@@ -15,14 +15,16 @@ async function logIn() {
 
 const browser = await launch("chromium");
 
-/** Logs out the newest device in a list, and checks that a second tap on the same spot can't log out another. */
+/** Logs out the first other device in a list, and checks that a second tap on the same spot can't log out another. */
 async function logOutFirst(path, name) {
   const rows = `document.querySelectorAll("[name=${name}]")`;
   const button = `${rows}[0].form.querySelector("button, [type=submit]")`;
   await browser.goto(site + path);
   const count = await browser.run(`${rows}.length`);
   const spot = await browser.run(`${button}.getBoundingClientRect().toJSON()`);
-  await browser.run(`setTimeout(() => new Set([${rows}[0], ${button}]).forEach((each) => each.click()))`);
+  // Express lists the devices in no particular order, so this browser may come first.
+  const row = `[...${rows}].find((row) => !row.closest("label")?.textContent.includes("(this device)"))`;
+  await browser.run(`setTimeout(() => new Set([${row}, ${button}]).forEach((each) => each.click()))`);
   await browser.waitFor(`${rows}.length === ${count - 1} && document.readyState === "complete"`);
 
   // The list's own button is harmless if it isn't part of a row, because no row is selected anymore.
