@@ -141,6 +141,26 @@ func (s *Sessions) SignOut(w http.ResponseWriter, r *http.Request) error {
 	return s.forget(w, r)
 }
 
+// EndImpersonation ends the browser's impersonation, if it has one: the request's session, or one that a JavaScript
+// frontend has begun. It never ends another session, and changes no cookie, so it's safe to repeat.
+func (s *Sessions) EndImpersonation(r *http.Request) error {
+	v := visitOf(r)
+	if acting := s.cookies.acting(r); acting != "" && !s.isForeignSocket(r) {
+		if err := s.hf.Session(acting, v.context...).Revoke(r.Context()); err != nil {
+			return err
+		}
+	}
+	if session := FromContext(r.Context()); session == nil || session.Impersonator == nil {
+		return nil
+	}
+	user := s.User(r)
+	if err := user.Revoke(r.Context()); err != nil {
+		return err
+	}
+	v.saw(user, nil)
+	return nil
+}
+
 // SignOutEverywhere ends all sessions of the user, on all devices. If the browser's own session has already ended, the
 // user is unknown. SignOutEverywhere then returns ErrSessionInvalid, and the user's other sessions continue.
 func (s *Sessions) SignOutEverywhere(w http.ResponseWriter, r *http.Request) error {

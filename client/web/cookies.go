@@ -140,13 +140,18 @@ func (c cookies) token(r *http.Request) (token string, more bool) {
 	return newestToken(slices.Concat(former, own)), true
 }
 
-// isActing reports whether the browser has the cookie of an impersonation. The token cookie is then the staff member's.
-func (c cookies) isActing(r *http.Request) bool {
+// acting returns the token of a frontend's impersonation, or "". With one, the token cookie is the staff member's.
+func (c cookies) acting(r *http.Request) string {
 	sent := r.CookiesNamed(c.Name + actingSuffix)
 	if c.FormerName != "" {
 		sent = append(sent, r.CookiesNamed(c.FormerName+actingSuffix)...)
 	}
-	return slices.ContainsFunc(sent, func(cookie *http.Cookie) bool { return cookie.Value != "" })
+	for _, cookie := range sent {
+		if cookie.Value != "" {
+			return cookie.Value
+		}
+	}
+	return ""
 }
 
 // newestToken returns the token of the newest session in these cookies, or "".

@@ -18,6 +18,7 @@
 //	POST /step-up              {fail}: steps up to aal2, and then fails if asked to
 //	POST /api/session/refresh  rotates the token
 //	POST /impersonate          {user}
+//	POST /end-impersonation
 //	POST /logout               {everywhere}
 //	POST /logout-others
 //	GET  /devices

@@ -50,7 +50,7 @@ var (
 	appsHeaders  = because("the application sends the response", private)
 	onlyJWT      = because("it can't get another JWT: tokenProxy does that", endedActing, staffReturn)
 	emptyDelete  = because("the response is empty, and no cache stores that of a DELETE", private)
-	leavesActing = because("a login, a logout, and the next impersonation replace the customer's page", endedActing)
+	leavesActing = because("logins, logouts, and switches of the user replace the customer's page", endedActing)
 )
 
 // entry is a row of the table: a way in which a request reaches its session.
@@ -117,13 +117,15 @@ func entries() (all []entry) {
 		rows(shop, library, folder, "updateSession stepUp", options...)
 		options = slices.Clip(append(options, hidesUser))
 		rows(shop, library, folder, "signOutOthers devices signOutDevice shortToken setProviderTokens accessToken", options...)
-		rows(shop, library, folder, "signIn signOut impersonate", append(options, but(leavesActing))...)
+		rows(shop, library, folder, "signIn signOut impersonate endImpersonation", append(options, but(leavesActing))...)
 	}
 	sessionRoutes := func(shop, path string, options ...option) {
 		options = slices.Clip(append(options, but(noSockets)))
 		row(shop, path[1:], path, append(options, methods(http.MethodGet, http.MethodPatch))...)
 		row(shop, path[1:]+"/refresh", path+"/refresh", append(options, post)...)
-		row(shop, path[1:]+" DELETE", path, append(options, methods("", http.MethodDelete), hidesUser, but(leavesActing, emptyDelete))...)
+		options = append(options, methods("", http.MethodDelete), hidesUser, but(leavesActing, emptyDelete))
+		row(shop, path[1:]+" DELETE", path, options...)
+		row(shop, path[1:]+" DELETE impersonation", path+"?impersonation", options...)
 	}
 	const guards = "requireFresh requireLevel refuseImpersonation"
 
@@ -192,6 +194,7 @@ var withoutRow = map[string]string{
 		django redis.RetryingPool`,
 	"it only uses the session that a row's entry point has found": `
 		go FromContext Fail SignIn Update Refresh StepUp SignOut SignOutEverywhere Devices SignOutDevice User KeepIndex
+		go EndImpersonation
 		next sessionHeaders updateUser
 		django devices.list_devices devices.log_out_device services.SessionService services.follow_logout`,
 	"it's a part of an entry point that has a row": `

@@ -230,6 +230,7 @@ var scenarios = []scenario{
 	needs("StepUp", requireStepUp, stepUp),
 	needs("ImpersonatorIsLimited", impersonatorIsLimited, ownSessions),
 	needs("StaffReturnsToItsOwnSession", staffReturnsToItsOwnSession, ownSessions, impersonation),
+	needs("EndImpersonationInTheFirstCookie", endImpersonationInTheFirstCookie, ownSessions),
 	needs("OtherOrigins", otherOrigins, originCheck),
 	needs("OtherOriginsByDefault", otherOriginsByDefault, ownSessions, originCheck),
 	needs("ReactOnATrustedOrigin", reactOnATrustedOrigin, ownSessions, reactRoutes),

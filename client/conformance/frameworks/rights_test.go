@@ -70,6 +70,24 @@ func staffReturnsToItsOwnSession(t *testing.T, s *shop) {
 	b.get("/account").wantUser(staff)
 }
 
+// The application swaps the token in the browser's cookie itself. TestSafeguards has the frontend's second cookie.
+func endImpersonationInTheFirstCookie(t *testing.T, s *shop) {
+	staff, user := newUser(), newUser()
+	customer, own := s.loggedIn(t, user), s.loggedIn(t, staff)
+	wanted := holdfast.Impersonation{UserID: user, Reason: "test"}
+	acting := own.copy()
+	made := must.Get(s.hf.Session(own.token()).Impersonate(t.Context(), wanted, holdfast.Strong()))(t)
+	acting.cookies[s.cookie] = made.Token
+	for range 2 {
+		acting.post("/end-impersonation", nil).wantUser("").wantNoCookie() // a deletion could undo the swap back
+		own.post("/end-impersonation", nil).wantUser(staff)
+	}
+	acting.get("/account").want(401)
+	own.get("/account").wantUser(staff)
+	customer.get("/account").wantUser(user)
+	s.browser(t).post("/end-impersonation", nil).want(200)
+}
+
 // otherOrigins covers logins and logouts in all frameworks. The table of safeguards has the other entry points and headers.
 func otherOrigins(t *testing.T, s *shop) {
 	user := newUser()

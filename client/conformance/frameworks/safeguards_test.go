@@ -97,6 +97,15 @@ func TestSafeguards_HoldAtEveryEntryPoint(t *testing.T) {
 			t.Run(name, func(t *testing.T) { cell{tab, entry{shop: name}, t}.logoutEndsTheFirstCookiesSession() })
 		}
 	})
+	t.Run("EndImpersonationTwice", func(t *testing.T) {
+		for _, name := range []string{"Express", "Hono", "Next.js", "Django", sharedDjango, "FastAPI", "Flask", "Go"} {
+			t.Run(name, cell{tab, entry{shop: name, path: "/end-impersonation", write: http.MethodPost}, t}.endsTwice)
+		}
+		for _, name := range []string{"Express", "Next.js"} {
+			route := entry{shop: name, path: "/api/session?impersonation", write: http.MethodDelete}
+			t.Run(name+" for the hook", cell{tab, route, t}.endsTwice)
+		}
+	})
 	t.Run(string(outage503), func(t *testing.T) { // last, because the cluster doesn't come back
 		isDown := make(chan struct{})
 		defer close(isDown)
@@ -368,6 +377,28 @@ func (c cell) logoutEndsTheFirstCookiesSession() {
 	own := a.token()
 	a.post("/logout", nil, c.ownOrigin()).want(200)
 	c.wantEnded(own, "the staff member's session")
+}
+
+// endsTwice repeats "stop impersonating", which must never log the staff member out.
+func (c cell) endsTwice(t *testing.T) {
+	c.t = t
+	stop := func(b *browser) {
+		if r := c.save(b); r.StatusCode >= 300 {
+			r.failf("want a success")
+		}
+	}
+	a := c.impersonate()
+	token, overlapping := a.cookies[actingCookie], a.copy()
+	stop(a.browser)
+	c.wantEnded(token, "the impersonation")
+	stop(a.browser)   // a second click after the response
+	stop(overlapping) // one before the response, or a retry after it was lost
+	for _, b := range []*browser{a.browser, overlapping} {
+		if homes[c.shop] != "" && b.cookies[actingCookie] != "" {
+			t.Error("the impersonation's cookie is still there")
+		}
+		b.get("/account").wantUser(a.staff)
+	}
 }
 
 // outage prepares its requests, and returns to the caller at t.Parallel. All cells then send theirs during the same outage.

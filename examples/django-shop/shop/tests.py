@@ -93,6 +93,9 @@ class ShopTests(APITestCase):
         support.credentials(HTTP_AUTHORIZATION=f"Session {begun.data['token']}")
         self.assertEqual(support.get("/api/sessions/current/").data["session"]["user_id"], str(self.ada.pk))
         self.assertEqual(support.post("/api/password/", {"new_password": "x"}).data["code"], "impersonated")
+        for client in (support, staff):
+            self.assertEqual(client.post("/api/impersonation/end/").status_code, 204)
+        self.assertEqual([client.get("/api/sessions/current/").status_code for client in (support, staff)], [401, 200])
 
     def test_the_orders_are_shown_until_the_session_ends(self) -> None:
         session = self.client.post("/api/sessions/create/", self.login).data["session"]

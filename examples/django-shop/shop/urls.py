@@ -12,6 +12,7 @@ urlpatterns = [
     path("api/sessions/refresh/", views.refresh),
     path("api/sessions/step-up/", views.log_in_again),
     path("api/sessions/impersonate/", views.Impersonation.as_view()),
+    path("api/impersonation/end/", views.EndImpersonation.as_view()),
     path("api/sessions/", views.devices),
     path("api/sessions/by-id/<uuid:id>/", views.end_device),
     path("api/sessions/invalidate-all/", views.log_out_everywhere),

@@ -7,7 +7,7 @@ from django.shortcuts import get_object_or_404
 from django.utils.crypto import constant_time_compare
 from rest_framework.decorators import api_view
 from rest_framework.exceptions import AuthenticationFailed, NotAuthenticated, NotFound, PermissionDenied
-from rest_framework.permissions import IsAdminUser, IsAuthenticated
+from rest_framework.permissions import AllowAny, IsAdminUser, IsAuthenticated
 from rest_framework.request import Request
 from rest_framework.response import Response
 from rest_framework.serializers import ModelSerializer
@@ -110,6 +110,15 @@ class Impersonation(APIView):
         customer = get_object_or_404(User, pk=request.data["user_id"], is_staff=False)
         session = SessionService.impersonate(request.auth, customer, request.data["reason"])
         return Response({"token": session.token, "session": SessionSerializer(session).data}, status=201)
+
+
+class EndImpersonation(APIView):
+    permission_classes = [AllowAny]  # after the first click, the request may have no session
+
+    def post(self, request: Request) -> Response:
+        """Ends the staff's session as a customer. Unlike a logout, it never ends their own session."""
+        SessionService.end_impersonation(request)
+        return Response(status=204)
 
 
 @api_view(["POST"])

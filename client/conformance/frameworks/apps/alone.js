@@ -11,6 +11,7 @@ const calls = {
   signOutDevice: () => [crypto.randomUUID()],
   stepUp: () => [{ time: new Date().toISOString(), acr: "aal2" }],
   impersonate: () => [{ user_id: crypto.randomUUID(), reason: "test" }],
+  endImpersonation: () => [],
   shortToken: () => [{ audience: "api" }],
   setProviderTokens: () => [{ access_token: "secret" }],
   accessToken: () => [],

@@ -42,6 +42,10 @@ app.post("/step-up", async (request, response) => {
 app.post("/impersonate", async (request, response) => {
   response.json(pageOf(await sessions.impersonate(request, response, { user_id: request.body.user, reason: "test" })));
 });
+app.post("/end-impersonation", async (request, response) => {
+  await sessions.endImpersonation(request, response);
+  await page(request, response);
+});
 
 app.post("/logout", async (request, response) => {
   await sessions.signOut(request, response, request.body);

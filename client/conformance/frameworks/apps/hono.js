@@ -56,6 +56,7 @@ app.post("/step-up", async (c) => {
   return page(c);
 });
 app.post("/impersonate", async (c) => c.json(pageOf(await c.var.visit.impersonate({ user_id: (await c.req.json()).user, reason: "test" }))));
+app.post("/end-impersonation", (c) => c.var.visit.endImpersonation().then(() => page(c)));
 
 app.post("/logout", async (c) => c.var.visit.signOut(await c.req.json()).then(() => page(c)));
 app.post("/logout-others", (c) => c.var.visit.signOutOthers().then(() => page(c)));

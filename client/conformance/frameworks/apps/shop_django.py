@@ -78,6 +78,12 @@ def refresh(request: Any) -> Response:
     return page(SessionService.refresh_session(request.auth, rotate=True, request=request))
 
 
+@route("POST", "end-impersonation")
+def end_impersonation(request: Any) -> Response:
+    SessionService.end_impersonation(request)
+    return page(request.user_session)
+
+
 @route("POST", "logout")
 def logout(request: Any) -> Response:
     if not request.data.get("everywhere"):

@@ -96,6 +96,12 @@ async def refresh(session: CurrentSession) -> Body:
     return page(await session.refresh())
 
 
+@app.post("/end-impersonation")
+async def end_impersonation(session: CurrentSession) -> Body:
+    await session.end_impersonation()
+    return page(session)
+
+
 @app.post("/logout")
 async def logout(session: CurrentSession, body: Body) -> Body:
     await (session.log_out_everywhere() if body.get("everywhere") else session.log_out())

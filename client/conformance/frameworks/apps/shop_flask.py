@@ -95,6 +95,12 @@ def refresh() -> Any:
     return page()
 
 
+@route("post", "/end-impersonation")
+def end_impersonation() -> Any:
+    current_session.end_impersonation()
+    return page()
+
+
 @route("post", "/logout")
 def logout() -> Any:
     if request.json.get("everywhere"):

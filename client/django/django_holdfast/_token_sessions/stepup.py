@@ -11,9 +11,10 @@ from .._site.apierrors import api_error
 from .._site.conf import setting
 from ..client import ImpersonatedError, SessionInvalidError
 from ..client.browser.requirements import IMPERSONATED, Duration
+from ..client.outage import keep_waiting
 from ..client.sessions import seconds
 from ..models import AnySession, UserSession
-from . import operations, passwords
+from . import cookies, operations, passwords
 from .visit import Visit
 
 
@@ -58,6 +59,27 @@ def impersonate(
     session = operations.cluster()._create("impersonate/", body, headers, setting("BROWSER_WRITABLE"))
     passwords.remember(session, session.user)
     return session
+
+
+@keep_waiting()
+def end_impersonation(request: HttpRequest) -> None:
+    """Ends the request's impersonation, if it has one: its own session, or one that a JavaScript frontend has begun.
+
+    It never ends another session, so it's safe to repeat. With ``SHARED_SESSIONS``, the browser returns to the staff
+    member's own session.
+    """
+    visit = Visit(request)
+    token, from_cookie = visit.token()
+    if from_cookie:
+        token = cookies.sent_acting(request) or token
+    headers = {"Holdfast-Touch": "no", "Holdfast-Consistency": "strong"}
+    # Anybody may know a session's public id, so only a token counts.
+    session = operations.read(token, headers) if operations.TOKEN.fullmatch(token) else None
+    is_live = session is not None and bool(session.act)
+    if is_live:
+        operations.end(token)
+    if is_live or visit.is_acting:
+        visit.leave_impersonation()
 
 
 def reject_impersonation(session: Any) -> None:

@@ -105,6 +105,14 @@ class Visit:
             self._state.has_stopped_acting, self._state.found = True, None
             vars(plain(self._request)).pop("user_session", None)
 
+    def leave_impersonation(self) -> None:
+        """Leaves the rest of the request without a session, as a logout does, but deletes only the second cookie."""
+        request, state = plain(self._request), self._state
+        state.forgets_acting = state.forgets_acting or self.is_acting
+        request.user_session = None
+        if state.on_change:
+            state.on_change(request)
+
     def expect_user(self) -> None:
         self._state.needs_user = True
 

@@ -14,6 +14,8 @@ export interface Call {
 export class Application {
   /** The session of the browser's cookie. */
   session: Session | null = null;
+  /** The session to which the browser returns after an impersonation. */
+  staff: Session | null = null;
   calls: Call[] = [];
   /** An old state of the session, as on a node that lags behind. Reads without the consistency "strong" return it. */
   behind: Session | undefined;
@@ -79,6 +81,10 @@ export class Application {
 
   #answer(method: string, url: string, headers: Headers, body: unknown): Response {
     const { session } = this;
+    if (url.endsWith("?impersonation")) {
+      if (session?.act) this.session = this.staff;
+      return new Response(null, { status: 204 });
+    }
     if (method === "DELETE") {
       if (session) this.end();
       else if (url.endsWith("?everywhere")) return problem(401, "session_invalid");

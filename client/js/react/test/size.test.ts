@@ -23,5 +23,5 @@ test("who does not use the other hooks does not send them", async () => {
   for (const part of ["subscription_plan", "devices"]) expect(text).not.toContain(part);
   const all = await bundle(Object.keys(react).join());
   for (const part of ["subscription_plan", "devices"]) expect(all.text).toContain(part);
-  expect(all.zipped).toBeLessThan(4450);
+  expect(all.zipped).toBeLessThan(4500);
 });

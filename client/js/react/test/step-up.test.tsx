@@ -2,7 +2,7 @@
 import { act, type ReactNode } from "react";
 import { createRoot, type Root } from "react-dom/client";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { SessionProvider, useImpersonation, useStepUp } from "../src/index.js";
+import { SessionProvider, useImpersonation, useSession, useStepUp } from "../src/index.js";
 import { Application } from "./application.js";
 
 let application: Application;
@@ -78,5 +78,25 @@ test("a banner shows who acts for whom, and ends it", async () => {
   await click();
   await waitFor(() => expect(application.count("GET"), "the own session is read").toBeGreaterThan(0));
   expect(place.textContent).toBe("nobody acts");
-  expect(application.count("DELETE")).toBe(1);
+  expect(application.count("DELETE ?impersonation")).toBe(1);
+});
+
+test("a second stop leaves the staff member logged in, and never shows a logout", async () => {
+  let stop: (() => Promise<unknown>) | undefined;
+  const shown: unknown[] = [];
+  function Banner(): ReactNode {
+    stop = useImpersonation()?.stop ?? stop;
+    shown.push(useSession().session?.user_id);
+    return null;
+  }
+  application.staff = application.login({ id: "own", user_id: "grace" });
+  application.login({ act: { sub: "grace", sid: application.staff.id, reason: "ticket 7" } });
+  await render(<Banner />);
+  await act(async () => expect(await stop!()).toMatchObject({ user_id: "grace" }));
+  shown.length = 0;
+  const release = application.hold();
+  const second = stop!();
+  await act(async () => release());
+  await act(async () => expect(await second).toMatchObject({ user_id: "grace" }));
+  expect(shown).not.toContain(undefined);
 });

@@ -157,6 +157,9 @@ func changes(sessions *web.Sessions) map[string]handler {
 			_, err := sessions.Refresh(w, r)
 			return nil, err
 		},
+		"/end-impersonation": func(_ http.ResponseWriter, r *http.Request, _ request) (any, error) {
+			return nil, sessions.EndImpersonation(r)
+		},
 		"/logout": func(w http.ResponseWriter, r *http.Request, body request) (any, error) {
 			if body.Everywhere {
 				return nil, sessions.SignOutEverywhere(w, r)

@@ -26,6 +26,7 @@ const routes = {
     return page();
   },
   "/impersonate": async ({ user }) => json(pageOf(await sessions.impersonate({ user_id: user, reason: "test" }))),
+  "/end-impersonation": () => sessions.endImpersonation().then(page),
   "/logout": (body) => sessions.signOut(body).then(page),
   "/logout-others": () => sessions.signOutOthers().then(page),
   "/devices": async () => json({ devices: (await sessions.devices()).map(deviceOf) }),
