@@ -195,7 +195,7 @@ var withoutRow = map[string]string{
 	"it only uses the session that a row's entry point has found": `
 		go FromContext Fail SignIn Update Refresh StepUp SignOut SignOutEverywhere Devices SignOutDevice User KeepIndex
 		go EndImpersonation
-		next sessionHeaders updateUser
+		next sessionHeaders
 		django devices.list_devices devices.log_out_device services.SessionService services.follow_logout`,
 	"it's a part of an entry point that has a row": `
 		python web.Session asgi.Connection asgi.Visit asgi.messages flask.web_request
@@ -206,6 +206,7 @@ var withoutRow = map[string]string{
 		django admin.UserSessionAdmin`,
 	"it reads no session cookie": `
 		node ./tokens ./webhooks
+		next updateUser
 		django tokens.bearer tokens.token_required tokenauthentication.TokenAuthentication
 		django webhooks.read_webhook webhooks.webhook_view`,
 	"a login at a provider comes from another site, and checks its own state": `

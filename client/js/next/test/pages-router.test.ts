@@ -63,6 +63,20 @@ test("updateUser also works where there is no answer that could hold its index: 
   expect(await updateUser("ada", { plan: "free" })).toMatchObject({ updated: 1 });
 });
 
+test("updateUser works in a payment provider's form, which still can't use the session", async () => {
+  const twin = createTwin();
+  const { updateUser, updateSession, withRequest } = createHoldfast({ client: twin });
+  await twin.create({ user_id: "ada" });
+  const headers = { origin: "https://pay.example", "sec-fetch-site": "cross-site", "content-length": "3" };
+  const request = Object.assign(new IncomingMessage(new Socket()), { method: "POST", headers });
+  const pay = async (): Promise<void> => {
+    expect(await updateUser("ada", { plan: "pro" })).toMatchObject({ updated: 1 });
+    await expect(updateSession({ plan: "pro" })).rejects.toMatchObject({ code: "cross_origin" });
+  };
+  await new Browser(headers).act(pay);
+  await withRequest(request, new ServerResponse(request), pay);
+});
+
 test("withRequest throws its errors on, and gives the 500 of Next.js their status", async () => {
   const twin = createTwin();
   const { withRequest, signIn } = createHoldfast({ client: twin });
