@@ -46,6 +46,7 @@ var (
 	noResponse   = because("it never sees the response", private)
 	bareHandler  = because("no code of ours is around a bare handler", private, outage503)
 	leftToRoute  = because("the route behind the proxy checks this", otherWrite, otherSocket, endedActing)
+	onlyPage     = because("a prerendered page takes no writes: the other guard's row has them", otherWrite, endedActing)
 	onlyCookie   = because("it never calls the cluster", outage503)
 	appsHeaders  = because("the application sends the response", private)
 	onlyJWT      = because("it can't get another JWT: tokenProxy does that", endedActing, staffReturn)
@@ -148,6 +149,8 @@ func entries() (all []entry) {
 	rows("Next.js", "next", "/alone/", "logoutHandler", appRouter, post, hidesUser, but(noSockets, leavesActing))
 	rows("Next.js", "next", "/alone/", guards, appRouter, hidesUser, hasHandler, but(noSockets))
 	row("Next.js", "a guard in proxy.js", "/alone/guardInProxy", appRouter, hidesUser, but(noSockets))
+	row("Next.js", "a guard in proxy.js that returns nothing", "/members/emptyGuard", appRouter, hidesUser,
+		methods(http.MethodGet, ""), but(noSockets, onlyPage))
 	rows("Next.js", "next", "/bare/", "auth protect", appRouter, throws, but(noSockets, bareHandler))
 	writes("Next.js", "next", "/bare/", appRouter, throws, but(bareHandler))
 	sessionRoutes("Next.js", "/api/session", appRouter, covers("next handlers", "next refreshHandlers"))

@@ -92,6 +92,15 @@ test("the proxy and API routes of the Pages Router can ask for it, too", async (
   expect([await visitor.ask(fresh), visitor.read]).toEqual([403, expect.stringContaining("step_up_required")]);
 });
 
+test("a proxy whose handler returns nothing keeps the page out of shared caches", async () => {
+  await browser.act(() => holdfast.signIn(imported));
+  const cookie = `__Host-holdfast=${browser.cookies.get("__Host-holdfast")!.value}`;
+  const proxy = holdfast.refuseImpersonation((_: NextRequest) => {});
+  const answer = await proxy(new NextRequest("https://shop.example/handbook", { headers: { cookie } }));
+  expect(answer?.headers.get("x-middleware-next")).toBe("1");
+  expect(answer?.headers.get("cache-control")).toBe("private, no-store");
+});
+
 test("a short token in a cookie is replaced after a change, and ends with the login", async () => {
   const name = "__Host-holdfast-token";
   await browser.act(() => holdfast.signIn({ user_id: "ada" }));
