@@ -6,6 +6,8 @@ import { asBefore } from "@/lib/move";
 import { auth, signIn } from "@/lib/session";
 
 export async function proxy(request: NextRequest) {
+  // Another site's form, such as a payment provider's, comes without cookies, and `auth` would reject it.
+  if (request.method !== "GET" && request.headers.get("sec-fetch-site") !== "same-origin") return NextResponse.next();
   const jar = await cookies();
   if (jar.get("moved")) return NextResponse.next();
   jar.set("moved", "1", { maxAge: 30 * 86_400 }); // your next-auth maxAge

@@ -56,13 +56,17 @@ test("who is logged in by next-auth stays so, and who logs out is out", async ()
       events: { signIn(message: { user: { id: string; name?: string | null; image?: string | null } }): Promise<void> };
     }
     export default async function NextAuth(_: object, response: ServerResponse, { events }: AuthOptions) {
-      await events.signIn({ user: { id: "eve", name: "eve", image: "eve.png" } });
-      response.end();
+      await events.signIn({ user: { id: "eve", name: "eve", image: "eve.png" } }).finally(() => response.end());
     }`;
   reader.write("next-auth.ts", nextAuth);
   reader.follow("**2. Switch.**", "**3. Clean up**");
   reader.write("proxy.ts", example("next-auth/switch-proxy.ts"));
   reader.compile();
+  const { proxy } = await reader.load("proxy.ts");
+  const form = { method: "POST", headers: { origin: "https://provider.example", "sec-fetch-site": "cross-site" } };
+  const sender = new Browser({ ...form.headers, "content-length": "3" });
+  const passed = await sender.act<Promise<Response>>(() => proxy(new NextRequest("https://shop.example/paid", form)));
+  expect([passed.status, sender.cookies.size], "a payment provider's form").toEqual([200, 0]);
   expect(await ask("ada")).toEqual([307, "ada"]);
   expect(await ask("ada")).toEqual([200, "ada"]);
   const { DELETE } = await reader.load("app/api/session/route.ts");
@@ -72,7 +76,7 @@ test("who is logged in by next-auth stays so, and who logs out is out", async ()
   const { default: logIn } = await reader.load("pages/api/auth/[...nextauth].ts");
   const { withRequest, auth } = await reader.load("lib/session.ts");
   const visitor = new Visitor();
-  await visitor.ask(logIn);
+  await visitor.ask(logIn, "/api/auth/callback/apple", form);
   await visitor.ask(async (request, response) => {
     const { user_id, data } = await withRequest(request, response, auth);
     response.end(`${user_id} ${data.picture}`);
