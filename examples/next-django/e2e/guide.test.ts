@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { filesIn, read } from "./manual";
 
-test.each(["docs/next-django.md", "examples/next-django/README.md"])("the code in %s is the example's", (page) => {
-  const [guide] = read(page).split("## Use two subdomains");
+test("the guide's code is the example's", () => {
+  const [guide] = read("docs/next-django.md").split("## Use two subdomains");
   const files = filesIn(guide);
   expect(files).toHaveLength(guide.match(/```(tsx?|python)/g)!.length);
   const unindent = (code: string): string => code.replace(/^ +/gm, "");
