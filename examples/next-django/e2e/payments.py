@@ -148,20 +148,21 @@ class PaymentTests(unittest.TestCase):
         with patch.object(transaction, "on_commit", after_a_webhook):
             self.assertEqual((team.shown_plan(), team.state()), ("free", ("", PAYING)))
 
-    def test_a_failed_repair_does_not_fail_the_dashboard(self) -> None:
+    def test_a_failed_repair_fails_neither_the_dashboard_nor_the_return_page(self) -> None:
         team = Team("", plan="free")
         team.change(plan="professional")
         for is_atomic in (False, True):
             settings = patch.dict(connection.settings_dict, ATOMIC_REQUESTS=is_atomic)
             with settings, patch.object(SessionService, "update_user_data", side_effect=OSError), self.assertLogs():
-                self.assertEqual(team.shown_plan(), "professional")
+                self.assertEqual((team.shown_plan(), team.post("sync").status_code), ("professional", 200))
 
     @override_settings(PAYMENT_PRICE="new")
     def test_a_dashboard_asks_stripe_from_a_checkout_until_its_end(self) -> None:
         for end, plan in [({"customer": "new"}, "professional"), ({"checkout_expires": timezone.now()}, "free")]:
             team = Team("other", plan="free")
             team.post("checkout")
-            self.assertEqual(team.shown_plan(), "free")
+            self.calls.clear()
+            self.assertEqual((team.shown_plan(), self.calls), ("free", ["without the lock"]))
             with patch("accounts.payment.pays", side_effect=stripe.StripeError), self.assertLogs("accounts.payment"):
                 self.assertEqual(team.shown_plan(), "free")
             team.change(**end)

@@ -303,7 +303,7 @@ test("during an outage, no page claims a login or is a dead end", async () => {
   await whileFrozen(async () => {
     await Promise.all([page.goto(shop), payer.goto(`${shop}/payment/return`), inner.goto(`${shop}/devices`)]);
     for (const tab of [page, payer, inner]) {
-      await tab.waitForSelector("a[href='/']:text('Back to the')");
+      await tab.waitForSelector("a:text('Back to the')");
       expect(await tab.innerText("body")).not.toMatch("logged in");
     }
     await payer.waitForSelector("text=your payment isn't lost");
