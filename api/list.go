@@ -48,11 +48,27 @@ func (s *Server) list(c *request.Call) error {
 	if err != nil {
 		return err
 	}
-	owned, err := s.ownedItems(c, req.UserID, person, page.Index)
+	fields, err := s.ownedItems(c, req.UserID, person, page.Index)
 	if err != nil {
 		return err
 	}
-	return s.respondWithPage(c, page, access, owned)
+	if fields, err = s.appendLastLogout(c, fields, req.UserID); err != nil {
+		return err
+	}
+	return s.respondWithPage(c, page, access, fields)
+}
+
+// appendLastLogout appends the field logged_out_at. A limited key doesn't get it, because the logout may be that of
+// another application's user with the same ID.
+func (s *Server) appendLastLogout(c *request.Call, fields []byte, user string) ([]byte, error) {
+	if user == "" || !c.Caller.KeyAlone() || c.Caller.Key.Tenant != "" {
+		return fields, nil
+	}
+	at, err := s.sessions.LastLogout(user)
+	if err != nil || at == 0 {
+		return fields, err
+	}
+	return appendTime(append(fields, `,"logged_out_at":`...), at), nil
 }
 
 // search serves POST /api/sessions/search/: the sessions that have one of many email addresses, which wouldn't fit in a URL.

@@ -129,6 +129,12 @@ func (s *Sessions) CheckLogin(ctx context.Context, l session.Login, at session.C
 	return s.checkLogin(&l, now)
 }
 
+// LastLogout returns when a user was last logged out everywhere, alone or with all other users, or 0. It doesn't wait.
+func (s *Sessions) LastLogout(user string) (session.Time, error) {
+	logouts, _, err := s.machine.Logouts(&session.Login{UserID: user}, session.Time(s.log.Now()))
+	return logouts.Everywhere, err
+}
+
 // Recheck returns an error if this node knows that the actor's token or login JWT, which it has accepted before, is no longer
 // good. It doesn't wait.
 func (s *Sessions) Recheck(a *session.Actor) error {

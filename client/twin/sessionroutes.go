@@ -313,7 +313,7 @@ func (c *call) list() (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	_, all, current, err := c.selectSessions(c.FormValue("user_id"))
+	user, all, current, err := c.selectSessions(c.FormValue("user_id"))
 	if err != nil {
 		return reply{}, err
 	}
@@ -322,7 +322,14 @@ func (c *call) list() (reply, error) {
 	for i, each := range part {
 		shown[i] = c.twin.sessions.show(each, current, c.token)
 	}
-	return reply{body: holdfast.SessionPage{Sessions: shown, Next: next}}, nil
+	body := struct {
+		holdfast.SessionPage
+		LoggedOutAt *time.Time `json:"logged_out_at,omitempty"`
+	}{SessionPage: holdfast.SessionPage{Sessions: shown, Next: next}}
+	if at, ok := c.twin.sessions.loggedOut[user]; ok && c.service && current == nil {
+		body.LoggedOutAt = &at
+	}
+	return reply{body: body}, nil
 }
 
 func (c *call) introspect() (reply, error) {

@@ -129,6 +129,8 @@ export interface SessionPage<Data extends object = AnyData> {
   sessions: Session<Data>[];
   /** The value of the option `cursor` for the next page. Absent on the last page. */
   next?: string;
+  /** When the user was last logged out everywhere. Only `holdfast.user(id).sessions()` has it, and not with a tenant key. */
+  logged_out_at?: string;
 }
 
 export interface EventPage {

@@ -184,12 +184,13 @@ export class SessionRoutes {
 
   #list(call: Call): Reply {
     const limit = call.limit(50, 200);
-    const { current, all } = this.#meant(call, call.query("user_id"));
+    const { current, user, all } = this.#meant(call, call.query("user_id"));
+    const logged_out_at = call.service && !current ? this.#sessions.loggedOutAt(user) : undefined;
     return page(
       call,
       all,
       (kept) => kept.id,
-      (part) => ({ sessions: part.map((kept) => this.#sessions.show(kept, current, call.token)) }),
+      (part) => ({ sessions: part.map((kept) => this.#sessions.show(kept, current, call.token)), logged_out_at }),
       limit,
     );
   }

@@ -234,12 +234,17 @@ export class Sessions {
 
   /** Makes `checkLogin` reject the earlier logins of a user, or those named "ISSUER SID" or, without a sid, "ISSUER SUBJECT". */
   logOut(whose: string): void {
-    this.#loggedOut.set(whose, Math.floor(this.#log.now / 1000));
+    this.#loggedOut.set(whose, this.#log.now);
+  }
+
+  loggedOutAt(user: string): string | undefined {
+    const time = this.#loggedOut.get(user);
+    return time === undefined ? undefined : new Date(time).toISOString();
   }
 
   /** The login may be older than its JWT, which a refresh token can renew. */
   checkLogin({ iss, sub, sid, iat, auth_time }: Claims): void {
-    if ([sub!, `${iss} ${sid || sub}`].some((whose) => Math.min(iat, auth_time || iat) <= this.#loggedOut.get(whose)!)) {
+    if ([sub!, `${iss} ${sid || sub}`].some((whose) => Math.min(iat, auth_time || iat) * 1000 <= this.#loggedOut.get(whose)!)) {
       const detail = "the user has logged out since: send the user to the login issuer with max_age=0";
       throw new Refusal(401, "login_invalid", detail);
     }
