@@ -138,13 +138,14 @@ class MigrationTests(SimpleTestCase):
         ours = ["django_holdfast.sessions", "django_holdfast.middleware.SessionMiddleware"]
         self.assertEqual(regular.get(self.site)["setup"], ours)
 
-        both, clean_up, switch, (_, repeat), drop = blocks_under("Roll back Django")
+        both, clean_up, switch, drop = blocks_under("Roll back Django")
         newcomer, early, late = Browser(self.site), Browser(self.site), Browser(self.site)
         self.follow([both], regular, newcomer, early, late)
         self.revoke(early)
         self.follow([clean_up])
         self.revoke(late)
-        self.follow([switch, ("sh", repeat.replace('"7"', f'"{late.user}"')), drop], regular, newcomer)
+        repeat = f"from django_holdfast.services import SessionService as s; s.invalidate_all_sessions({late.user})"
+        self.follow([switch, ("sh", f"python manage.py shell -c '{repeat}'"), drop], regular, newcomer)
         self.assertEqual(regular.get(self.site)["setup"], setup)
         for when, browser in {"before": revoked, "in step 1 of": early, "in step 2 of": late}.items():
             self.assertFalse(browser.is_logged_in(self.site), f"a logout {when} the rollback is undone")

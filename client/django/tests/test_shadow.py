@@ -4,6 +4,8 @@ changes, and its errors must not affect users.
 
 import io
 import re
+from importlib import import_module
+from itertools import product
 from pathlib import Path
 from unittest import mock
 
@@ -12,11 +14,14 @@ from django.core.management import CommandError, call_command
 from django.test import TestCase, override_settings
 
 from django_holdfast import shadow
-from django_holdfast.client import UnavailableError
+from django_holdfast.client import HoldfastError, UnavailableError
+from django_holdfast.services import SessionService
+from django_holdfast.sessions import end_sessions, hashed
 
 from .runner import ClusterRunner, new_user
 
 DATABASE, HOLDFAST = "django.contrib.sessions.backends.db", "django_holdfast.sessions"
+CACHE, CACHED_DATABASE = "django.contrib.sessions.backends.cache", "django.contrib.sessions.backends.cached_db"
 
 
 class Tally:
@@ -167,9 +172,74 @@ class HoldfastFirstTests(Cases, TestCase):
 
 
 class CachedDatabaseFirstTests(Cases, TestCase):
-    order = "django.contrib.sessions.backends.cached_db", HOLDFAST
+    order = CACHED_DATABASE, HOLDFAST
 
     test_differences_are_counted_and_mended = None  # skipped: the cache of cached_db hides the test's changes
+
+
+class LogoutTests(TestCase):
+    """The library's logouts end a login in both engines, or raise an error that says what to do."""
+
+    def use(self, *order):
+        return override_settings(
+            SESSION_ENGINE="django_holdfast.shadow", HOLDFAST={**ClusterRunner.settings(), "SHADOW": order}
+        )
+
+    def log_in(self, user, *engines):
+        """Returns a login that only these engines have."""
+        session = import_module(engines[0]).SessionStore()
+        session["_auth_user_id"] = str(user.pk)
+        session.save()
+        for engine in engines[1:]:
+            copy = import_module(engine).SessionStore(session.session_key)
+            copy._session_cache = dict(session.items())
+            copy.save(must_create=True)
+        return session
+
+    def engines_with(self, session, engines):
+        return [each for each in engines if import_module(each).SessionStore(session.session_key).load()]
+
+    def test_a_logout_everywhere_reaches_both_engines(self):
+        logouts = [SessionService.invalidate_all_sessions, end_sessions]
+        orders = [(DATABASE, HOLDFAST), (HOLDFAST, DATABASE), (CACHED_DATABASE, HOLDFAST)]
+        for number, (log_out, order, links) in enumerate(product(logouts, orders, (False, True))):
+            ada, bob = new_user(f"ada{number}"), new_user(f"bob{number}")
+            with override_settings(HOLDFAST={**ClusterRunner.settings(), "LINK_SESSIONS": links}):
+                kept, bobs = self.log_in(ada, *order), self.log_in(bob, *order)
+                others = [self.log_in(ada, *engines) for engines in (order, order[:1], order[1:])]
+            with self.subTest(log_out=log_out, order=order, links=links), self.use(*order):
+                self.assertEqual(log_out(ada, keep=kept), 3)
+                self.assertEqual([self.engines_with(each, order) for each in others], [[], [], []])
+                self.assertEqual([self.engines_with(each, order) for each in (kept, bobs)], [[*order]] * 2)
+                self.assertEqual((log_out(ada.pk), self.engines_with(kept, order)), (1, []))
+
+    def test_a_devices_logout_reaches_both_engines(self):
+        for number, (links, by_id) in enumerate(product((False, True), repeat=2)):
+            ada, order = new_user(f"ada{number}"), (DATABASE, HOLDFAST)
+            with override_settings(HOLDFAST={**ClusterRunner.settings(), "LINK_SESSIONS": links}):
+                lost, kept = self.log_in(ada, *order), self.log_in(ada, *order)
+            with self.subTest(links=links, by_id=by_id), self.use(*order):
+                devices = {each.item_key: each for each in SessionService.get_active_sessions(ada)}
+                device = devices[hashed(lost.session_key)]
+                self.assertTrue(SessionService.invalidate_session(device.id if by_id else device))
+                self.assertEqual([self.engines_with(each, order) for each in (lost, kept)], [[], [*order]])
+
+    def test_a_copy_that_a_request_restores_during_the_logout_ends_too(self):
+        ada, order = new_user("ada"), (HOLDFAST, DATABASE)
+        session = self.log_in(ada, *order)
+        visit = shadow.shadow(*order)(session.session_key).load
+        with self.use(*order), mock.patch("django_holdfast.sessions.ending.note", lambda _: visit()):
+            end_sessions(ada)
+        self.assertEqual(self.engines_with(session, order), [])
+
+    def test_an_engine_without_a_list_causes_an_error_after_holdfasts_logout(self):
+        for order, advice in [((CACHE, HOLDFAST), "still logged in"), ((HOLDFAST, CACHE), "a rollback would undo")]:
+            ada = new_user(advice)
+            session, token = self.log_in(ada, *order), SessionService.create_session(ada).token
+            with self.subTest(order), self.use(*order):
+                self.assertTrue(SessionService.invalidate_session(SessionService.create_session(ada).id))
+                self.assertRaisesRegex(HoldfastError, advice, SessionService.invalidate_all_sessions, ada)
+                self.assertEqual((self.engines_with(session, order), SessionService.get_session(token)), ([CACHE], None))
 
 
 class SiteTests(TestCase):

@@ -16,7 +16,7 @@ from ..client import NotFoundError, SessionInvalidError
 from ..client.pasted import pasted_id, pasted_key
 from ..client.sessions import CURRENT, SESSIONS, Sessions, with_time
 from ..models import AnySession, UserSession
-from ..sessions import ending
+from ..sessions import ending, other_engine
 from . import imported, passwords
 
 TOKEN = re.compile(r"hfs_[\w-]{1,100}\.[\w-]{1,100}", re.ASCII)
@@ -118,6 +118,27 @@ def unlisted(user: Any, listed: Iterable[UserSession]) -> List[UserSession]:
 def end(session: AnySession) -> bool:
     """Ends a token session, or one of ``SESSION_ENGINE``. Returns False if the cluster reports that it had ended."""
     session_id = session.id if isinstance(session, UserSession) else pasted_key(session or "")
+    item_key = other_engine.is_in_use() and _item_key(session, session_id)
+    if not item_key:
+        return _end(session, session_id)
+    with other_engine.ending(lambda key, _: sessions.hashed(key) == item_key) as keys:
+        return _end(session, session_id) or bool(keys)
+
+
+def _item_key(session: AnySession, session_id: str) -> Optional[str]:
+    """Returns the hashed key of a session of ``SESSION_ENGINE``, or None for a token session."""
+    if _DJANGOS_ID.fullmatch(session_id or ""):
+        return session_id
+    if not isinstance(session, UserSession):
+        session = None if TOKEN.fullmatch(session_id) else read(session_id, {"Holdfast-Consistency": "strong"})
+    if session is None or session.store != setting("NAMESPACE"):
+        return None
+    if not session.item_key:
+        unlisted(session.user_id, [session])
+    return session.item_key
+
+
+def _end(session: AnySession, session_id: str) -> bool:
     try:
         if not _DJANGOS_ID.fullmatch(session_id or ""):
             path, headers, _ = whose(session)
