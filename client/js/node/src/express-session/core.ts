@@ -7,6 +7,7 @@ import { type Found, Sessions } from "../stores/sessions.js";
 import { type Name, nameOf, Texts } from "../stores/texts.js";
 import { Calls } from "./calls.js";
 import { Move } from "./move.js";
+import { OldStore, ttlOf } from "./old-store.js";
 import { Pages, type Request } from "./pages.js";
 import { Renewals } from "./renewals.js";
 import { Responses } from "./response.js";
@@ -37,9 +38,14 @@ export class Core {
   readonly settings: Settings;
   /** It's undefined without the option `from`. */
   readonly move: Move | undefined;
+  /** Whether the application has set `ttl`. Otherwise, `options` has that of the store in `from`. */
+  readonly hasOwnTtl: boolean;
 
   constructor(given: HoldfastStoreOptions) {
-    const options = { ...given, transport: given.transport ?? defaultTransport() };
+    const old = given.from && new OldStore(given.from);
+    const ttl = given.ttl ?? (given.from && ttlOf(given.from));
+    const options = { ...given, ttl, transport: given.transport ?? defaultTransport() };
+    this.hasOwnTtl = given.ttl !== undefined;
     this.options = options;
     this.texts = new Texts(framework, options);
     const { namespace = framework, login } = options;
@@ -49,13 +55,20 @@ export class Core {
     this.settings = new Settings(options, this.stored);
     const marks = this.texts.beside("holdfast.sign-ins");
     this.renewals = new Renewals(this.sessions, this.pages, this.settings, marks);
-    this.move = options.from ? new Move(this, options.from, namespace, marks) : undefined;
+    this.move = old ? new Move(this, old, namespace, marks) : undefined;
   }
 
   /** Runs a write after this process's earlier ones, and passes it on to the store in `from`. */
   write<Result>(sid: string, write: (hurry: Promise<void>) => Promise<Result>): Promise<Result> {
     const { move } = this;
-    return this.calls.write(sid, move ? (hurry) => write(hurry).then((result) => move.settle(sid).then(() => result)) : write);
+    if (!move) {
+      return this.calls.write(sid, write);
+    }
+    return this.calls.write(sid, async (hurry) => {
+      const result = await write(hurry);
+      await move.settle(sid, { extend: true }); // with `resave`, express-session never calls `touch`
+      return result;
+    });
   }
 
   /** Ends a session, also in the store in `from`. */

@@ -5,7 +5,8 @@ import { requestOf } from "./pages.js";
 
 const oldFastify = "with this version of @fastify/session, `regenerate` can undo a revocation: upgrade to 11.2 or later";
 
-export const noMove = "the option `from` works only with express-session: remove it, and Fastify's users log in again";
+export const noMove =
+  "the option `from` works only with express-session. In Fastify, stop the app, run `sync` in a script, and start without `from`";
 
 /** Saves the sessions of @fastify/session, which are recognized by their generation. */
 export class FastifySaves {

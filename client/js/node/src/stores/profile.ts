@@ -4,7 +4,7 @@ import type { Profile } from "../surface.js";
 export type ProfileOption<Session> = (session: Session) => Profile | null | undefined | PromiseLike<Profile | null | undefined>;
 
 /** Milliseconds for which a save waits for a profile. It must stay below the time for which a read waits for a save. */
-const patience = 500;
+const saveTimeout = 500;
 
 /** The functions whose failure has been logged. */
 const logged = new WeakSet<object>();
@@ -16,7 +16,7 @@ const logged = new WeakSet<object>();
 export async function profileOf<Session>(
   option: ProfileOption<Session> | undefined,
   session: Session,
-  hurry?: Promise<void>,
+  { hurry, timeout = saveTimeout }: { hurry?: Promise<void> | undefined; timeout?: number } = {},
 ): Promise<Profile | undefined> {
   let timer: ReturnType<typeof setTimeout> | undefined;
   try {
@@ -25,7 +25,7 @@ export async function profileOf<Session>(
       return (result as Profile | null | undefined) ?? undefined;
     }
     const limit = new Promise<undefined>((resolve, reject) => {
-      timer = setTimeout(() => reject(new Error(`it took more than ${patience} ms`)), patience);
+      timer = setTimeout(() => reject(new Error(`it took more than ${timeout} ms`)), timeout);
       void hurry?.then(() => resolve(undefined));
     });
     return (await Promise.race([result, limit])) ?? undefined;

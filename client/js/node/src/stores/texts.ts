@@ -94,6 +94,12 @@ export class Texts {
     return item && this.#open(name, item);
   }
 
+  /** Reports whether a text exists, but no secret decrypts it. */
+  async isUndecryptable(name: Name): Promise<boolean> {
+    const item = await this.#items.get(name, this.#reading);
+    return !!item && !(await this.#open(name, item));
+  }
+
   /** Stores a text, and returns its new etag. */
   set(name: Name, text: string, { ttl, ...options }: Pick<SetOptions, "ttl" | "owner" | "ifMatch" | "ifAbsent">): Promise<string>;
   set(name: Name, text: string, options: Omit<SetOptions, "contentType">): Promise<string>;
@@ -149,6 +155,12 @@ export class Texts {
       cursor = page.next;
     } while (cursor);
     return all;
+  }
+
+  /** Returns when a user was last logged out everywhere, in milliseconds since 1970, or NaN. */
+  async lastLogout(user: string): Promise<number> {
+    const page = await this.#holdfast.user(user).sessions({ consistency: "strong", limit: 1 });
+    return Date.parse(page.logged_out_at ?? "");
   }
 
   /** Deletes all texts in one step. */
