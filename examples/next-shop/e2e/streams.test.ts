@@ -9,7 +9,7 @@ import { pipeline } from "node:stream";
 import type { Page } from "playwright-core";
 import { beforeAll, expect, inject, test, vi } from "vitest";
 import { Processes } from "../processes.mjs";
-import { Visitor } from "./visitor.js";
+import { payments, Visitor } from "./visitor.js";
 
 const [appPort, nodesPort] = [inject("port") + 7, inject("port") + 10];
 const key = readFileSync(join(inject("dir"), "nodes/service.key"), "utf8").trim();
@@ -46,6 +46,8 @@ beforeAll(async () => {
     HOLDFAST_ADDR: `127.0.0.1:${(gate.address() as AddressInfo).port}`,
     HOLDFAST_KEY: key,
     HOLDFAST_INSECURE_COOKIES: "true",
+    PAYMENT_URL: payments,
+    PAYMENT_KEY: "development-payment",
   });
   return async () => {
     await processes.stop();
@@ -68,8 +70,8 @@ async function openTabs(email: string): Promise<{ visitor: Visitor; tabs: [Page,
   return { visitor, tabs, token };
 }
 
-async function expectPlan(tabs: Page[], plan: string): Promise<void> {
-  for (const tab of tabs) await expect.poll(() => tab.textContent("header [data-plan]"), eventually).toBe(plan);
+async function expectName(tabs: Page[], name: string): Promise<void> {
+  for (const tab of tabs) await expect.poll(() => tab.textContent(".who"), eventually).toContain(name);
 }
 
 test("a logout during the wait rejects requests at once, and reaches every tab", async () => {
@@ -87,8 +89,8 @@ test("a logout during the wait rejects requests at once, and reaches every tab",
 
 test("an update during the wait reaches every tab", async () => {
   const { tabs, token } = await openTabs("wait-update@example.com");
-  await duringWait(async () => holdfast.session(await token()).update({ subscription_plan: "office" }));
-  await expectPlan(tabs, "Office");
+  await duringWait(async () => holdfast.session(await token()).update({ name: "Grace" }));
+  await expectName(tabs, "Grace");
 });
 
 test("a rotation during the wait revokes nothing, and loses no update", async () => {
@@ -99,14 +101,14 @@ test("a rotation during the wait revokes nothing, and loses no update", async ()
   await duringWait(async () => {
     await tabs[1].evaluate(() => fetch("/api/session/refresh", { method: "POST" }));
     expect(await token()).not.toBe(old);
-    await holdfast.session(await token()).update({ subscription_plan: "office" });
+    await holdfast.session(await token()).update({ name: "Grace" });
   });
-  await expectPlan(tabs, "Office");
+  await expectName(tabs, "Grace");
 
   // The app has reconnected with the old token. When its grace is over, the browser opens a stream with the new one.
   await tabs[0].waitForResponse((response) => response.url().endsWith("?events") && response.ok());
   const session = holdfast.session(await token());
-  await session.update({ subscription_plan: "professional" });
-  await expectPlan(tabs, "Professional");
+  await session.update({ name: "Hedy" });
+  await expectName(tabs, "Hedy");
   expect((await session.history()).events.map(({ type }) => type)).not.toContain("suspicious");
 });
