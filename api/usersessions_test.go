@@ -138,18 +138,25 @@ func TestList_TellsUnlimitedKeysTheLastLogout(t *testing.T) {
 	lastLogout := func(user, key string) any {
 		return n.Do("GET", "/api/sessions/?user_id="+user, "", Bearer(key)).Want(200).Get("logged_out_at")
 	}
-	now := func() any { return n.Now().UTC().Format("2006-01-02T15:04:05.000Z") }
+	isRecent := func(at any) bool {
+		text, _ := at.(string)
+		parsed, _ := time.Parse(time.RFC3339, text)
+		return n.Now().Sub(parsed).Abs() < time.Second
+	}
 
 	n.Do("POST", "/api/sessions/invalidate-all/", `{"user_id":"u1"}`, Bearer(n.key)).Want(200)
-	n.Do("POST", "/api/sessions/invalidate-all/", `{"user_id":"u1","tenant_id":"globex"}`, Bearer(n.Operator)).Want(200)
 	Same(t, nil, lastLogout("u1", n.Service))
+	n.Do("POST", "/api/sessions/invalidate-all/", `{"user_id":"u1","tenant_id":"acme"}`, Bearer(n.Operator)).Want(200)
+	Same(t, true, isRecent(lastLogout("u1", n.Service)))
 
+	n.Sessions.Pass(time.Minute)
 	n.Do("POST", "/api/sessions/invalidate-all/", `{"user_id":"u1"}`, Bearer(n.Service)).Want(200)
-	Same(t, []any{now(), nil, nil}, []any{lastLogout("u1", n.Service), lastLogout("u2", n.Service), lastLogout("u1", n.key)})
+	Same(t, true, isRecent(lastLogout("u1", n.Service)))
+	Same(t, []any{nil, nil}, []any{lastLogout("u2", n.Service), lastLogout("u1", n.key)})
 
 	n.Sessions.Pass(time.Minute)
 	n.Do("POST", "/cluster/sessions/revoke-all/", "", Bearer(n.Operator)).Want(200)
-	Same(t, []any{now(), now()}, []any{lastLogout("u1", n.Service), lastLogout("u2", n.Service)})
+	Same(t, []bool{true, true}, []bool{isRecent(lastLogout("u1", n.Service)), isRecent(lastLogout("u2", n.Service))})
 }
 
 func TestDeleteItems_WaitsForAllNodes(t *testing.T) {

@@ -951,7 +951,7 @@ paths:
                   foreign_namespaces: {type: array, items: {type: string}, description: "With `tenant_id` or `tenant_has_key`: namespaces in which the ID's items, linked or not, are somebody else's. `item_namespaces` omits them."}
                   doubtful_namespaces: {type: array, items: {type: string}, description: "With `tenant_id` or `tenant_has_key`: those of `item_namespaces` in which the items may be somebody else's."}
                   items_hidden: {const: true, description: "Present whenever a limited key names a user, because that user may own items in other namespaces."}
-                  logged_out_at: {type: string, format: date-time, description: "For an unlimited key that names a user: the time of the last \"log out everywhere\" or `revoke-all` that covered the ID, if any. Logouts in one tenant don't count."}
+                  logged_out_at: {type: string, format: date-time, description: "For an unlimited key that names a user: the time of the last \"log out everywhere\" or `revoke-all` for that ID, if any. A limited key's logout doesn't count, nor does a `revoke-all` in one tenant."}
                   searched_to:
                     type: string
                     format: date-time

@@ -30,7 +30,7 @@ const limits: Record<string, (browser: Browser, world: World) => boolean> = {
   // The steps avoid the other limits:
   // - The old code learns of a logout everywhere only through a new process or sync. See `isRevoked`.
   // - sync recognizes a wrong old store only by three sessions or more. See `syncWrongly`.
-  // - A logout in one tenant, or with a tenant key, has no time that could reject an unseen login.
+  // - A tenant key's logout misses unseen logins, and an operator's in another tenant ends those with the same user ID.
   // - A rewrite can undo what the old code writes between the last read of the old store and that rewrite.
   // - undoMove passes on a logout everywhere, but not an operator's logout of one device.
 };
