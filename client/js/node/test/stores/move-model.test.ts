@@ -14,6 +14,7 @@ import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { promisify } from "node:util";
 import { afterAll, expect, test, vi } from "vitest";
+import { nameOf } from "../../src/stores/texts.js";
 import { type Habits, OldStore } from "./old-store.js";
 
 /** The cases in which the two sites may differ. A browser that meets one starts over. docs/express.md names them. */
@@ -219,6 +220,22 @@ class World {
     } else if (page.startsWith("logIn")) {
       browser.loginOnOldCode = user;
     }
+    if (process === "from" && page === "look" && wanted.before.user) {
+      await this.#lookAgain(browser);
+    }
+  }
+
+  /** Checks that a page has extended the old copy, and that the next page writes to neither store. */
+  async #lookAgain({ reference, moving, ends }: Browser): Promise<void> {
+    const story = `${this.story.join("\n")}\nthe same page again`;
+    expect(this.#old.ends.get(idIn(moving)), story).toBeGreaterThanOrEqual(ends.last - minute);
+    const etag = async (): Promise<unknown> =>
+      (await this.#twin.items("express-session").get(await nameOf(idIn(moving))))!.etag;
+    const before = [await etag(), this.#old.written.length];
+    vi.setSystemTime(Date.now() + 1);
+    await this.#ask(this.#reference, reference, "/look/-");
+    await this.#ask(this.#stores.from, moving, "/look/-");
+    expect([await etag(), this.#old.written.length], story).toEqual(before);
   }
 
   async #steal(): Promise<void> {
