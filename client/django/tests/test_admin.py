@@ -152,5 +152,5 @@ class CommandTests(SimpleTestCase):
 
     def test_session_stats_prints_counts(self):
         SessionService.create_session(data={"n": 1})
-        self.assertRegex(self.said("session_stats"), r"\d+  live sessions")
+        self.assertRegex(self.said("session_stats"), r"\d+  live sessions, including linked logins")
         self.assertGreater(json.loads(self.said("session_stats", "--json"))["sessions"], 0)

@@ -3,17 +3,22 @@
 Django checks the user at each request, but a frontend that shares the sessions can't. Logins of ``SESSION_ENGINE`` are
 left to Django, so that its own ``update_session_auth_hash`` keeps working. After a change of the ID, linked logins end
 too, because no logout by the new ID would reach them.
+
+With ``LINK_SESSIONS``, a deleted user's logins end. Django would reject them, but they would stay listed.
 """
 
 from __future__ import annotations
 
+import json
 import logging
 import shlex
 from contextlib import suppress
 from functools import partial
+from importlib import import_module
 from typing import Any, Callable, Collection
 
 from django.apps import apps
+from django.conf import settings
 from django.contrib.auth import get_user_model
 from django.contrib.auth.hashers import is_password_usable
 from django.core.exceptions import ImproperlyConfigured
@@ -26,7 +31,7 @@ from ..client import HoldfastError, NotFoundError
 from ..client.errors import is_outage
 from ..client.outage import keep_waiting
 from ..client.sessions import SESSIONS
-from ..sessions import ending
+from ..sessions import SessionStore, ending, get_items, links_sessions
 from . import operations, passwords
 
 logger = logging.getLogger("django_holdfast")
@@ -115,39 +120,94 @@ def _after_save(instance: Any, using: str, update_fields: Collection[str] | None
 
 
 def _before_delete(instance: Any, using: str, **_: Any) -> None:
-    if setting("SHARED_SESSIONS"):  # Django sends this signal inside the deletion's transaction
+    """Django sends this signal inside the deletion's transaction."""
+    if setting("SHARED_SESSIONS"):
         stored = _stored(instance, using) if users._id_field() else None
-        _end_at_commit(stored or instance, using, _end_sessions)
+        _end_at_commit(stored or instance, using, _end_sessions, _deletions(using))
+    # A site's tests may replace only the engine, and then have no cluster.
+    if links_sessions() and issubclass(import_module(settings.SESSION_ENGINE).SessionStore, SessionStore):
+        primary_key = users.primary_key_of(instance)
+        end, command = partial(_end_logins, primary_key), _end_logins_command(primary_key)
+        _at_commit(_Lockout(end, command, _deletions(using)), using)
 
 
-def _end_at_commit(user: Any, using: str, end_sessions: Callable[[str], None]) -> None:
+def _end_logins(primary_key: str) -> None:
+    """Ends only this site's logins. "Log out everywhere" would also reach another site's user with the same ID."""
+    ending.note(ending.DELETED + primary_key)  # keeps this request's own save from causing a 400
+    get_items().delete_owned(primary_key)
+
+
+def _end_logins_command(primary_key: str) -> str:
+    code = (
+        "from django.contrib.auth import get_user_model; from django_holdfast.sessions import end_sessions; "
+        f"end_sessions(get_user_model()(pk={json.dumps(primary_key)}))"
+    )
+    return f"python manage.py shell -c {shlex.quote(code)}"
+
+
+def _end_at_commit(user: Any, using: str, end_sessions: Callable[[str], None], batch: _Batch | None = None) -> None:
     if not users.has_id(user):
         return
+    user_id = users.id_of(user)
+
+    def end() -> None:
+        operations.forget_imported(user_id)
+        end_sessions(user_id)
+
+    _at_commit(_Lockout(end, f"holdfast sessions revoke-user {shlex.quote(user_id)}", batch or _Batch()), using)
+
+
+def _at_commit(lockout: _Lockout, using: str) -> None:
     connection = transaction.get_connection(using)
     connection.run_and_clear_commit_hooks = partial(_run_commit_hooks, connection)
-    transaction.on_commit(_Lockout(users.id_of(user), end_sessions), using)
+    transaction.on_commit(lockout, using)
+
+
+class _Batch:
+    """Lockouts that wait for an outage only once."""
+
+    has_begun = False
+    outage: Exception | None = None
+
+    def run(self, end: Callable[[], None]) -> Exception | None:
+        """Calls ``end`` unless an earlier call has met an outage. Returns the error, if there is one."""
+        self.has_begun = True
+        if self.outage:
+            return self.outage
+        try:
+            end()
+        except (HoldfastError, ImproperlyConfigured) as error:
+            self.outage = error if is_outage(error) else None
+            return error
+        return None
+
+
+def _deletions(using: str) -> _Batch:
+    """Returns the batch for the deletions of the current transaction."""
+    connection = transaction.get_connection(using)
+    batch: _Batch | None = getattr(connection, "_holdfast_deletions", None)
+    if batch is None or batch.has_begun:
+        batch = connection._holdfast_deletions = _Batch()
+    return batch
 
 
 class _Lockout:
-    """Ends a user's sessions the first time that it's called."""
+    """Ends a user's sessions the first time that it's called. If that fails, it logs the command to run."""
 
-    def __init__(self, user_id: str, end_sessions: Callable[[str], None]) -> None:
-        self._user_id, self._end_sessions, self._has_run = user_id, end_sessions, False
+    def __init__(self, end: Callable[[], None], command: str, batch: _Batch) -> None:
+        self._end, self._command, self._batch, self._has_run = end, command, batch, False
 
     @keep_waiting()
     def __call__(self) -> None:
         if self._has_run:
             return
         self._has_run = True
-        try:
-            operations.forget_imported(self._user_id)
-            self._end_sessions(self._user_id)
-        except (HoldfastError, ImproperlyConfigured) as error:  # raising wouldn't undo the commit
+        error = self._batch.run(self._end)
+        if error:  # raising wouldn't undo the commit
             logger.error(
-                "a user was changed or deleted, but their sessions could not be ended (%s). "
-                "To end them, run: holdfast sessions revoke-user %s",
+                "a user was changed or deleted, but their sessions could not be ended (%s). To end them, run: %s",
                 error,
-                shlex.quote(self._user_id),
+                self._command,
             )
 
 

@@ -50,7 +50,7 @@ class Command(BaseCommand):
 
 
 LINES = {
-    "sessions": "live sessions with a token",
+    "sessions": "live sessions, including linked logins",
     "items": "live items, including Django's own sessions",
     "users": "users with a session",
     "created": "sessions created since the cluster was created",
