@@ -100,6 +100,23 @@ inChromium('sessions on three real nodes', () => {
     await staff.page.route(/search=/, (route) => route.continue({ url: route.request().url().replace('limit=200', 'limit=1') }))
     await staff.open('/sessions?q=ann@example.com')
     await expect.poll(() => staff.page.getByRole('rowheader').allTextContents()).toEqual(['Ann@example.com (a1)', 'ann@example.com (a3)', 'joann@example.com (a2)'])
+    expect(await staff.page.getByText('only similar').count()).toBe(0)
+    await staff.leave()
+  })
+
+  test('an address without an exact match says so', async () => {
+    await ask(first, '/api/sessions/create/', { key: cluster.service, body: { user_id: 'd2', email: 'deedee@acme.test' } })
+    const staff = await arrive('/sessions?q=dee@acme.test')
+    const { page } = staff
+    await page.getByRole('link', { name: 'deedee@acme.test' }).waitFor()
+    await page.getByText('No live session has exactly this email address.').waitFor()
+    await page.getByText('user ID, which your app knows').waitFor()
+    await staff.inspect()
+    await staff.open('/sessions?q=nobody@acme.test')
+    await page.getByText('user ID, which your app knows').waitFor()
+    await staff.open('/sessions?q=deedee')
+    await page.getByRole('link', { name: 'deedee@acme.test' }).waitFor()
+    expect(await page.getByText('only similar').count()).toBe(0)
     await staff.leave()
   })
 

@@ -78,6 +78,8 @@ async function lookUp(text: string, signal: AbortSignal) {
 /** Only ASCII letters, because some others turn into those of a different address. */
 const lower = (text?: string | null) => text?.replace(/[A-Z]/g, (letter) => letter.toLowerCase())
 
+const LoggedOut = () => <p>A person who is logged out is found only by their whole user ID, which your app knows.</p>
+
 export function Matches({ text }: { text: string }) {
   const indexed = usePoll((signal) => lookUp(text, signal), 0)
   // Names and addresses have no index, so each page covers only some of the sessions.
@@ -131,11 +133,17 @@ export function Matches({ text }: { text: string }) {
           {({ tenants }) => (
             <div class="matches">
               {tenants.map((id) => <p key={id}><a href={searchAddress({ kind: 'tenant', id })}>Sessions of the tenant {legible(id)}</a></p>)}
+              {isAddress && users.length > 0 && !users.some(isExact) && (
+                <Empty title={complete ? 'No live session has exactly this email address.' : 'No exact match so far.'}>
+                  <p>The users below are only similar, so they may be other people.</p>
+                  {complete && <LoggedOut />}
+                </Empty>
+              )}
               {users.length > 0 && <People of={users} />}
               <Loaded from={pages}>
                 {(data) => complete ? users.length + tenants.length === 0 && (
                   <Empty title="No live session has this name, email address, or ID.">
-                    <p>People who are logged out can be found only by their whole user ID.</p>
+                    <LoggedOut />
                     <Meant kind="user" id={text} />
                   </Empty>
                 ) : (
