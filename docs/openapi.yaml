@@ -2518,6 +2518,9 @@ paths:
           Naming a namespace also deletes the items of anybody else with the ID there.
         - `namespaces` names one that only other apps' keys have. Remove it.
 
+        The request also gets 409 if `tenant_id` seems mistyped: that tenant has no key, no sessions, and no events of the ID, but the ID has data
+        elsewhere. A repeated erasure succeeds, and so does one for an ID without any data.
+
         To erase up to 100 users at once, send `user_ids`. The response then has `users`, with one result for each, in the same order. A user whose
         ID is invalid or would get 409 is skipped, and gets `code` and `detail` instead. Each user has an entry in the audit trail.
       x-codeSamples:

@@ -56,7 +56,7 @@ func TestRevokeUser_FindsExactlyOnePerson(t *testing.T) {
 		{"revoke-user max@example.com", exitFailed, `did you mean u6\?`, nil},
 		{"list kim", exitDone, `did you mean u5\?`, nil},
 		{"revoke-user Lee<lee@example.com>;Max<max@example.com>", exitFailed, "pass the list to --email", nil},
-		{"erase-user Lee<lee@example.com>;Max<max@example.com> --dry-run", exitFailed, "look up each ID", nil},
+		{"erase-user Lee<lee@example.com>;Max<max@example.com> --dry-run", exitFailed, "one address at a time", nil},
 		{"revoke-user --email Lee<lee@example.com>;Max<mx@example.com>;N<n@example.com>", exitFailed, `(?s)has --email mx@.*has --email n@`, nil},
 		{"revoke-user --email Lee<lee@example.com>;kim@example.com<max@example.com>;LEE@example.com", exitDone, `(?s)lee': revoked 1 .*u6: revoked 1 `, []string{"lee", "max"}},
 		{"revoke-user --email nobody@example.com", exitFailed, "only if the identity provider has verified it", nil},

@@ -105,7 +105,8 @@ inChromium('sessions on three real nodes', () => {
   })
 
   test('an address without an exact match says so', async () => {
-    await ask(first, '/api/sessions/create/', { key: cluster.service, body: { user_id: 'd2', email: 'deedee@acme.test' } })
+    const body = { user_id: 'd2', email: 'deedee@acme.test' }
+    await ask(first, '/api/sessions/create/', { key: cluster.service, body })
     const staff = await arrive('/sessions?q=dee@acme.test')
     const { page } = staff
     await page.getByRole('link', { name: 'deedee@acme.test' }).waitFor()

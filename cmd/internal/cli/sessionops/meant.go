@@ -37,6 +37,18 @@ func hintAtUser(ctx context.Context, r *remote.Remote, c output.Console, what st
 	return hint(c, what+" of "+who.String(), who.User, like)
 }
 
+// hintAtNearby is like hintAtUser, but also names a user whose address, login name, or longer ID was given.
+func hintAtNearby(ctx context.Context, r *remote.Remote, c output.Console, what string, who target) error {
+	if err := hintAtUser(ctx, r, c, what, who); err != nil {
+		return err
+	}
+	guess := checkNearby(ctx, r, c, []string{who.User}, userSet{tenant: who.Tenant, loggedOut: true})
+	if guess != nil { // the empty list is right all the same
+		fmt.Fprintf(c.Err, "holdfast: %v\n", guess)
+	}
+	return nil
+}
+
 // hintAtTenant is like hintAtUser, for a tenant.
 func hintAtTenant(ctx context.Context, r *remote.Remote, c output.Console, what, tenant string) error {
 	return hint(c, what+" of "+typed(tenant), tenant, func(id string) ([]string, error) { return tenantsLike(ctx, r, id) })

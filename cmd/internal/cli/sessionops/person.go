@@ -58,7 +58,8 @@ func RevokePeople(ctx context.Context, r *remote.Remote, c output.Console, addre
 	}
 	matches, doubts := make([]*person, len(addresses)), make([]error, len(addresses))
 	_, err = forEach(ctx, r, c, "look up", len(addresses), func(ctx context.Context, r *remote.Remote, c output.Console, i int) (err error) {
-		matches[i], err = findPerson(ctx, r, c, ProfileFilter{Email: addresses[i], Name: name}, o.Tenant, sessions)
+		filter := ProfileFilter{Email: addresses[i], Name: name}
+		matches[i], err = revoking.findPerson(ctx, r, c, filter, o.Tenant, sessions)
 		if _, doubtful := errors.AsType[doubtError](err); doubtful {
 			doubts[i], err = err, nil
 		}
@@ -100,13 +101,54 @@ func RevokePeople(ctx context.Context, r *remote.Remote, c output.Console, addre
 // doubtError means that a complete search hasn't found exactly one person.
 type doubtError struct{ error }
 
-func doubt(format string, args ...any) error {
-	return doubtError{fmt.Errorf("nothing was revoked, because "+format, args...)}
+// purpose is the command for which a search finds a person.
+type purpose struct {
+	verb    string
+	outcome string // if the search fails
+	noMatch string // the advice if no session has the address
+}
+
+const (
+	whoHasAddress = "a session has an address only if the identity provider has verified it, " +
+		"or the app's store sends a profile"
+	findLoggedOut = "A person who is logged out is found only by the user ID, which your app knows"
+	passUserID    = findLoggedOut + ". Also, " + whoHasAddress + ". Check the spelling, or pass the user ID instead"
+	notAnAddress  = "holdfast: USER is a user ID; to find a logged-in person by email address, use --email. " +
+		findLoggedOut
+)
+
+var (
+	revoking = purpose{"revoke-user", "nothing was revoked", "The person may still be logged in: " + whoHasAddress +
+		". Check the spelling, or pass --name or the user ID instead"}
+	erasing        = purpose{"erase-user", "nothing was erased", passUserID}
+	readingHistory = purpose{"history", "no history is shown", passUserID}
+)
+
+func (u purpose) doubt(format string, args ...any) error {
+	return doubtError{fmt.Errorf(u.outcome+", because "+format, args...)}
+}
+
+// findByEmail returns the only person who is logged in with an address, and says who that is.
+func (u purpose) findByEmail(
+	ctx context.Context, r *remote.Remote, c output.Console, address string, scope Scope,
+) (target, error) {
+	sessions, err := searchAddresses(ctx, r, c, []string{address}, "")
+	if err != nil {
+		return target{}, fmt.Errorf("%s, because the search didn't finish: %w", u.outcome, err)
+	}
+	match, err := u.findPerson(ctx, r, c, ProfileFilter{Email: address}, CleanName(scope.Tenant), sessions)
+	if err != nil {
+		return target{}, err
+	}
+	writePeople(c.Err, []*person{match})
+	return match.target(), nil
 }
 
 // findPerson returns the only person who matches the filter among the results of a search, in the tenant unless it's empty. If there
 // are several, it prints them and returns an error.
-func findPerson(ctx context.Context, r *remote.Remote, c output.Console, filter ProfileFilter, tenant string, results []sessionView) (*person, error) {
+func (u purpose) findPerson(
+	ctx context.Context, r *remote.Remote, c output.Console, filter ProfileFilter, tenant string, results []sessionView,
+) (*person, error) {
 	var flags []string
 	for _, field := range [][2]string{{"email", filter.Email}, {"name", filter.Name}} {
 		if field[1] != "" {
@@ -125,25 +167,24 @@ func findPerson(ctx context.Context, r *remote.Remote, c output.Console, filter 
 	people := peopleOf(slices.DeleteFunc(matching, isElsewhere))
 	if len(people) == 0 && len(everywhere) > 0 {
 		writePeople(c.Err, everywhere)
-		return nil, doubt("%s matches nobody%s, only elsewhere: check the tenant's spelling", wanted, inTenant(tenant))
+		return nil, u.doubt("%s matches nobody%s, only elsewhere: check the tenant's spelling", wanted, inTenant(tenant))
 	}
 	wanted += tenantFlag(tenant)
 	if len(people) == 0 && filter.Email != "" {
-		return nil, doubt("no session has %s. The person may still be logged in: a session has an address "+
-			"only if the identity provider has verified it, or the app's store sends a profile. Check the spelling, or pass --name or the user ID instead", wanted)
+		return nil, u.doubt("no session has %s. %s", wanted, u.noMatch)
 	}
 	if len(people) == 0 {
-		return nil, doubt("nobody is logged in with %s: check the spelling, or pass the user ID instead", wanted)
+		return nil, u.doubt("nobody is logged in with %s: check the spelling, or pass the user ID instead", wanted)
 	}
 	if len(people) > 1 {
 		writePeople(c.Err, people)
 		if people[0].hasKey == nil && tenant == "" && people[0].UserID == people[1].UserID {
-			return nil, doubt(`%s matches %d people: pick the right one, and run "holdfast sessions revoke-user USER `+
-				`--tenant-id TENANT" with the user ID and the tenant%s`, wanted, len(people), everyTenant)
+			return nil, u.doubt(`%s matches %d people: pick the right one, and run "holdfast sessions %s USER `+
+				`--tenant-id TENANT" with the user ID and the tenant%s`, wanted, len(people), u.verb, everyTenant)
 		}
 		if people[0].hasKey == nil {
-			return nil, doubt(`%s matches %d people: pick the right one, and run "holdfast sessions revoke-user USER%s" `+
-				`with the user ID`, wanted, len(people), tenantFlag(tenant))
+			return nil, u.doubt(`%s matches %d people: pick the right one, and run "holdfast sessions %s USER%s" `+
+				`with the user ID`, wanted, len(people), u.verb, tenantFlag(tenant))
 		}
 		var commands string
 		for _, p := range people {
@@ -151,9 +192,9 @@ func findPerson(ctx context.Context, r *remote.Remote, c output.Console, filter 
 			if tenant != "" {
 				who = target{User: p.UserID, Tenant: tenant}
 			}
-			commands += who.command("revoke-user", "")
+			commands += who.command(u.verb, "")
 		}
-		return nil, doubt("%s matches %d people: run the command for the right one:%s", wanted, len(people), commands)
+		return nil, u.doubt("%s matches %d people: run the command for the right one:%s", wanted, len(people), commands)
 	}
 
 	// The search has found only the sessions that have the address or the name.
@@ -174,8 +215,9 @@ func findPerson(ctx context.Context, r *remote.Remote, c output.Console, filter 
 		match.hasKey = new(false) // the only tenant key has left the keys file, so the node has marked only its sessions
 	case match.hasKey == nil && isShared:
 		writePeople(c.Err, namesakes)
-		return nil, doubt("the user ID that %s matches also has sessions in another tenant, where it may be somebody else: "+
-			`to log it out in all tenants, run "holdfast sessions revoke-user USER" with that ID; for one tenant, add --tenant-id`, wanted)
+		return nil, u.doubt("the user ID that %s matches also has sessions in another tenant, "+
+			"where it may be somebody else: "+
+			`for all tenants, run "holdfast sessions %s USER" with that ID; for one, add --tenant-id`, wanted, u.verb)
 	}
 	return match, nil
 }
