@@ -107,7 +107,7 @@ class AdminTests(TestCase):
         self.assertContains(self.client.get(f"/admin/auth/user/{self.ada.pk}/history/"), "Logged out everywhere.")
 
     def test_it_records_a_logout_that_fails_halfway(self) -> None:
-        with mock.patch("django_holdfast.sessions.end_sessions", side_effect=UnavailableError("unavailable", "no node")):
+        with mock.patch("django_holdfast.sessions.end_items", side_effect=UnavailableError("unavailable", "no node")):
             page = self.client.post(f"{PAGE}?user=ada", {"everywhere": "1"}, follow=True)
         self.assertContains(page, "ada may still be logged in")
         self.assertEqual(self.logged(), [(self.root, self.ada, "A logout failed, but may have ended some sessions.")])
