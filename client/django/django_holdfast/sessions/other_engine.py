@@ -6,6 +6,7 @@ That engine has no index of users, so each logout reads its whole table.
 from __future__ import annotations
 
 from contextlib import contextmanager
+from functools import partial
 from importlib import import_module
 from typing import Any, Callable, Iterator
 
@@ -38,7 +39,7 @@ def ending(selects: Callable[[str, Callable[[], dict[str, Any]]], bool]) -> Iter
         raise HoldfastError("unlistable_engine", _advice(type(store).__module__, is_first=isinstance(store, stores[0])))
 
     rows = store.model.objects.filter(expire_date__gt=timezone.now()).values_list("session_key", "session_data")
-    keys = [key for key, text in rows.iterator() if selects(key, lambda: store.decode(text))]
+    keys = [key for key, text in rows.iterator() if selects(key, partial(store.decode, text))]
     for key in keys:
         store.delete(key)
     yield keys
