@@ -2,6 +2,7 @@ package api_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -81,6 +82,23 @@ func TestBatch_ReadsThatWouldWaitAreRetriedAlone(t *testing.T) {
 	got := batchWith(n, noWait, readOf(ada), readOf(gone), readOf("garbage"),
 		`{"method":"GET","path":"/api/items/carts/a%2Fb/"}`, `{"method":"GET","path":"/api/items/carts/missing/"}`)
 	Same(t, []int{200, 425, 401, 200, 425}, statuses(got))
+}
+
+func TestBatch_AVisitorsReadIsActivityAndNeverWaits(t *testing.T) {
+	n := NewNode(t, nil)
+	key := Bearer(n.Service)
+	for touch, want := range map[string]any{"": nil, `"Holdfast-Touch":"no",`: nil, `"Holdfast-Touch":"yes",`: "phone"} {
+		path := fmt.Sprintf("/api/items/sess/%d/", len(touch))
+		put := n.Do("PUT", path, "v", key, TTL(600), "Holdfast-Owner: ada", "Holdfast-Login: user=ada").Want(201)
+		read := `{"method":"GET","path":"` + path + `","headers":{` + touch + `"Holdfast-Client-User-Agent":"phone"}}`
+		Same(t, []int{200}, statuses(batchWith(n, []string{key, "Holdfast-Wait: no"}, read)))
+		Same(t, nil, n.Sessions.FlushTouches(t.Context()))
+		n.Do("GET", "/api/sessions/by-id/"+put.Header.Get("Holdfast-Session-Id")+"/", "", key).
+			WantMember("session.device.user_agent", want)
+	}
+	n.Do("GET", "/api/items/sess/0/", "", key, "Holdfast-Touch: maybe").WantCode(400, "invalid_request")
+	cutOff(n)
+	n.Do("GET", "/api/items/sess/0/", "", key, "Holdfast-Touch: yes", "Holdfast-Client-IP: 192.0.2.1").Want(200)
 }
 
 func TestBatch_LargeItemsAreLimited(t *testing.T) {

@@ -67,13 +67,18 @@ func checkKey(key string) error {
 	return &Error{Code: CodeInvalidRequest, Detail: detail}
 }
 
-// Get returns an item, or ErrNotFound.
+// Get returns an item, or ErrNotFound. With the option Touch, the read counts as activity of a linked login.
 func (i *Items) Get(ctx context.Context, key string, options ...Option) (*Item, error) {
 	path, err := i.at(key)
 	if err != nil {
 		return nil, err
 	}
-	return newItem(i.caller.read(ctx, path, path, i.caller.terms.with(options)))
+	t := i.caller.terms.with(options)
+	header := i.caller.consistencyHeader(path, t)
+	if t.touch {
+		header.Set("Holdfast-Touch", "yes")
+	}
+	return newItem(i.caller.call(ctx, &request{method: http.MethodGet, path: path, header: header}, t))
 }
 
 // Set creates or replaces an item and returns its ETag. The ttl is rounded up to whole seconds. The value may have

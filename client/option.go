@@ -91,7 +91,7 @@ func NoTouch() Option {
 	return func(t *terms) { t.noTouch = true }
 }
 
-// Touch makes Introspect count as activity.
+// Touch makes Introspect count as activity, and also Items.Get if the item is a linked login.
 func Touch() Option {
 	return func(t *terms) { t.touch = true }
 }

@@ -1580,6 +1580,10 @@ paths:
       operationId: getItem
       tags: [items]
       summary: Get an item.
+      description: |
+        A session store sends `Holdfast-Touch: yes` when it reads the session of the visitor's own browser. If the item is linked, the read
+        then counts as activity of its session, and updates the device. It doesn't extend the item, and waits for no write, with one
+        exception: under `--client-change revoke`, a suspicious client ends the login, and the response is 404.
       x-after: putItem
       x-codeSamples:
         - lang: Shell
@@ -1593,6 +1597,9 @@ paths:
         - {$ref: "#/components/parameters/Consistency"}
         - {$ref: "#/components/parameters/ConsistencyQuery"}
         - {$ref: "#/components/parameters/Index"}
+        - {name: Holdfast-Touch, in: header, description: "With `yes`, the read counts as activity of a linked session.", schema: {type: string, enum: ["yes", "no"], default: "no"}}
+        - {$ref: "#/components/parameters/ClientIP"}
+        - {$ref: "#/components/parameters/ClientUserAgent"}
       responses:
         "200":
           description: The value, with the content type with which it was stored (by default `application/octet-stream`).
@@ -1624,7 +1631,7 @@ paths:
 
         With `Holdfast-Login`, the item is linked to a session of that user in the key's tenant, and whatever ends one ends the other. A new login
         counts toward the user's limit, so the response may be `session_limit`. Later puts keep the link, with or without the header, until the
-        owner or the user changes.
+        owner or the user changes. A put or a touch from a suspicious client causes an event, and under `--client-change revoke`, it ends the login and fails.
 
         To give a login a new key, put the new key with `Holdfast-Login: user=ada&replaces=OLD_KEY&session=ID`, where ID is the `Holdfast-Session-Id`
         that you read with the old key. If that session has ended, the response is 404, and nothing changes. Otherwise, the session moves, the old key
@@ -3869,7 +3876,7 @@ components:
         version: {type: integer, minimum: 1, description: "Starts at 1 and rises with each change of `data`. It's the number in the ETag."}
         created_at: {$ref: "#/components/schemas/Time", description: "When the user logged in."}
         updated_at: {$ref: "#/components/schemas/Time", description: "When `data` last changed."}
-        last_active_at: {$ref: "#/components/schemas/Time", description: "When the session was last used, to within `--touch-interval`."}
+        last_active_at: {$ref: "#/components/schemas/Time", description: "When the session was last used, to within `--touch-interval`. For an adopted login, it starts as the time of the adoption."}
         idle_expires_at: {$ref: "#/components/schemas/Time", description: "When the session expires if it isn't used again."}
         absolute_expires_at: {$ref: "#/components/schemas/Time", description: "When the session expires even if it's used."}
         expires_at: {$ref: "#/components/schemas/Time", description: "The earlier of the two expiry times."}

@@ -50,7 +50,7 @@ type Store struct {
 	// one step. Save gives a session a new id when it gets another user. Default: sessions have no owner.
 	Owner func(*sessions.Session) string
 	// LinkSessions makes each session with an Owner a Holdfast session, which operators can see and end. The device's
-	// address is the RemoteAddr of its browser's last request that saved the session.
+	// address is the RemoteAddr of its browser's last request that read or saved the session.
 	LinkSessions bool
 	// Profile returns the email address and the name of a linked session's user, by which operators find that user. Return only an
 	// address that you have verified, because anyone can enter another person's. Each Save calls it, and logs a panic
@@ -102,9 +102,12 @@ func (s *Store) New(r *http.Request, name string) (*sessions.Session, error) {
 	session := sessions.NewSession(s, name)
 	options := *s.Options
 	session.Options, session.IsNew = &options, true
-	ids, indexes := read(r, name)
+	ids, reading := read(r, name)
+	if s.LinkSessions {
+		reading = append(reading, holdfast.Touch(), device(r))
+	}
 	for _, id := range ids {
-		item, err := s.items.Get(r.Context(), key(id), indexes...)
+		item, err := s.items.Get(r.Context(), key(id), reading...)
 		if errors.Is(err, holdfast.ErrNotFound) {
 			continue // the new session gets another id, because an attacker may have chosen this one
 		}

@@ -281,6 +281,22 @@ func TestSave_SendsDeviceOfOwnBrowserOnly(t *testing.T) {
 	saveAs(renewed, "tablet", "tablet")
 }
 
+func TestGet_IsActivityOfALinkedLogin(t *testing.T) {
+	cluster := twin.New(twin.Config{})
+	a, hf := newApp(t, cluster), cluster.Client()
+	t.Cleanup(hf.Close)
+	a.LinkSessions, a.Owner = true, func(*sessions.Session) string { return "ada" }
+	r := httptest.NewRequest("GET", "/", nil)
+	r.Header.Set("Cookie", "session="+a.begin())
+	r.Header.Set("User-Agent", "curl")
+	r.RemoteAddr = "198.51.100.1:1234"
+	must.Get(a.Get(r, "session"))(t)
+	got := must.Get(hf.User("ada").List(t.Context()))(t).Sessions[0].Device
+	if got.IP != "198.51.100.1" || got.UserAgent != "curl" {
+		t.Errorf("after a read, the device is %+v", got)
+	}
+}
+
 func TestSave_NewOwnerGetsNewID(t *testing.T) {
 	for _, linked := range []bool{false, true} {
 		a := newApp(t, twin.New(twin.Config{}))

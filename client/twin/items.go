@@ -113,6 +113,9 @@ func (c *call) getItem(_ itemName, found *item) (reply, error) {
 	if found == nil {
 		return reply{}, notFound()
 	}
+	if found.session != nil && c.Header.Get("Holdfast-Touch") == "yes" {
+		c.followItem(found)
+	}
 	header := c.itemHeader(found)
 	header["Content-Type"] = found.media
 	return reply{header: header, body: found.value}, nil

@@ -107,7 +107,7 @@ func (c *call) link(name itemName, before, made *item) {
 	c.followItem(made)
 }
 
-// followItem gives an item's session the item's expiry.
+// followItem records a use of an item's session, and gives it the item's expiry.
 func (c *call) followItem(i *item) {
 	if s := i.session; s != nil {
 		c.twin.sessions.touch(s, c.client)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 
 	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
@@ -42,6 +43,22 @@ func (s *Items) GetItem(ctx context.Context, name session.ItemName, at session.C
 	return v, err
 }
 
+// VisitItem is GetItem for a browser's own session. If the item is linked, the read counts as activity of its login.
+// The item's expiry stays.
+func (s *Items) VisitItem(
+	ctx context.Context, name session.ItemName, client session.Client, at session.Consistency,
+) (session.ItemView, error) {
+	v, err := s.GetItem(ctx, name, at)
+	if err != nil || v.Item.Session.IsZero() {
+		return v, err
+	}
+	err = s.core.RecordLoginRead(ctx, v.Item.Session, client)
+	if errors.Is(err, session.ErrSessionInvalid) {
+		err = session.AsOf(errNoItem, s.core.Background().Table().Index())
+	}
+	return v, err
+}
+
 // peekItem reads this node's copy of an item. Its value may be in the table's memory, so the result has what "keep" returns instead.
 func peekItem(table fsm.Reader, name session.ItemName, keep func(value []byte, borrowed bool) ([]byte, error)) (is format.ItemRecord, there bool, seen machine.Seen, err error) {
 	key := format.ItemKey(format.ItemName(name.Namespace, name.Key))
@@ -60,8 +77,15 @@ func peekItem(table fsm.Reader, name session.ItemName, keep func(value []byte, b
 
 // HasOwner reports whether this node's copy of an item has an owner. It doesn't wait, so the copy may be outdated.
 func (s *Items) HasOwner(name session.ItemName) bool {
-	is, there, _, _ := peekItem(s.core.Background().Table(), name, func([]byte, bool) ([]byte, error) { return nil, nil })
+	is, there := s.peekWithoutValue(name)
 	return there && is.Owner != ""
+}
+
+// peekWithoutValue returns this node's copy of an item, which may be outdated.
+func (s *Items) peekWithoutValue(name session.ItemName) (is format.ItemRecord, there bool) {
+	drop := func([]byte, bool) ([]byte, error) { return nil, nil }
+	is, there, _, _ = peekItem(s.core.Background().Table(), name, drop)
+	return is, there
 }
 
 // viewItem reads an item and its session from one state.

@@ -60,7 +60,7 @@ class UserSession(Elsewhere, Login):
     """A session of a user or of an anonymous visitor.
 
     For an unlinked session of ``SESSION_ENGINE``, only ``id``, ``user_id``, ``expires_at``, and the ``created_at`` and ``device``
-    of its login are set.
+    of its login are set. A migrated login has no ``created_at``, and no ``last_active_at`` until its next page.
     """
 
     id = models.CharField("id", max_length=64, primary_key=True, help_text="It names the session, and opens nothing.")

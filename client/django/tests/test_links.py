@@ -2,6 +2,7 @@
 
 import json
 import pickle
+import time
 import unittest
 from io import StringIO
 from types import SimpleNamespace
@@ -19,7 +20,7 @@ from django.http import HttpRequest, HttpResponse
 from django.test import Client, RequestFactory, TestCase, override_settings
 
 from django_holdfast import sessions
-from django_holdfast.client import Items
+from django_holdfast.client import Holdfast, Items
 from django_holdfast._site.conf import get_holdfast
 from django_holdfast.middleware import SessionMiddleware
 from django_holdfast.services import SessionService
@@ -292,8 +293,6 @@ class LinkTests(TestCase):
 
     def test_each_save_by_the_browser_updates_the_device(self) -> None:
         browser = self.log_in()
-        self.visit(browser, lambda request: request.session.get("n"))
-        self.assertEqual(self.devices(), [("127.0.0.1", "phone")])
         for name, change, more in (
             ("a change", lambda request: request.session.update({"n": 1}), {}),
             ("with a profile", lambda request: request.session.update({"n": 2}), {"PROFILE": profile}),
@@ -302,6 +301,79 @@ class LinkTests(TestCase):
             with self.subTest(name), linking(**more):
                 self.visit(browser, change, agent=name)
                 self.assertEqual(self.devices(), [("192.0.2.7", name)])
+
+    def await_devices(self, *want: Tuple[str, str]) -> None:
+        deadline = time.monotonic() + 20
+        while self.devices() != list(want) and time.monotonic() < deadline:
+            time.sleep(0.05)
+        self.assertEqual(self.devices(), list(want))
+
+    def event_types(self) -> List[str]:
+        history = get_holdfast().read("/api/history/", query={"user_id": self.user.username})
+        return sorted(event["type"] for event in json.loads(history.body)["events"])
+
+    def test_a_stolen_cookie_leaves_a_trace_on_a_page_that_reads(self) -> None:
+        self.visit(self.log_in(), lambda request: request.session.get("n"), agent="curl")
+        self.await_devices(("192.0.2.7", "curl"))
+        self.assertEqual(self.event_types(), ["created", "suspicious"])
+
+    def test_a_stolen_cookie_leaves_a_trace_on_a_page_that_saves(self) -> None:
+        self.visit(self.log_in(), lambda request: request.session.update({"n": 1}), agent="curl")
+        self.assertEqual(self.event_types(), ["created", "suspicious"])
+
+    def test_a_read_and_a_save_describe_a_browser_alike_behind_an_untrusted_proxy(self) -> None:
+        browser = Client(HTTP_USER_AGENT="F\xfcchsin " + "x" * 600, HTTP_X_FORWARDED_FOR="198.51.100.1")
+        with mock.patch.object(Holdfast, "_call", autospec=True, side_effect=Holdfast._call) as call:
+            browser.post("/login/", {"username": self.user.username, "password": "secret"})
+            browser.get("/")
+        sent = [each.args[3] for each in call.call_args_list if "Holdfast-Client-IP" in each.args[3]]
+        self.assertEqual({headers.get("Holdfast-Touch") for headers in sent}, {None, "yes"})
+        self.assertEqual(len({(each["Holdfast-Client-IP"], each["Holdfast-Client-User-Agent"]) for each in sent}), 1)
+
+    def test_only_the_visitors_own_session_counts_as_activity(self) -> None:
+        browser, staff = self.log_in(), Client()
+        staff.force_login(new_user("staff"))
+        key = browser.session.session_key
+
+        def view(request: HttpRequest) -> None:
+            sessions.SessionStore(key).load()
+            request.session.exists(key)
+            SessionService.get_active_sessions(self.user)
+
+        with mock.patch.object(Items, "_visit", autospec=True, side_effect=Items._visit) as visits:
+            self.visit(staff, view)
+        self.assertNotIn(sessions.hashed(key), [each.args[1] for each in visits.call_args_list])
+
+    def test_a_passive_read_of_a_token_stays_passive_with_shared_sessions(self) -> None:
+        browser = self.log_in()
+        token = SessionService.create_session(self.user).token
+
+        def view(request: HttpRequest) -> None:
+            request.session.get("n")
+            SessionService.get_session(token)
+
+        spy = mock.patch.object(Holdfast, "_call", autospec=True, side_effect=Holdfast._call)
+        with linking(SHARED_SESSIONS=True), spy as call:
+            self.visit(browser, view)
+        sent = [(each.args[2].split("/")[2], each.args[3].get("Holdfast-Touch")) for each in call.call_args_list]
+        self.assertEqual(sent, [("items", "yes"), ("sessions", "no")])
+
+    def test_a_migrated_login_gets_its_device_and_its_last_use_at_its_next_page(self) -> None:
+        with linking(False):
+            browser = self.log_in()
+            imported = browser.session
+            del imported[sessions.LOGIN]
+            imported.save()
+        with mock.patch.object(Items, "keys", return_value=[sessions.hashed(imported.session_key)]):
+            call_command("holdfast_adopt", stdout=StringIO())
+        (listed,) = SessionService.get_active_sessions(self.user)
+        self.assertEqual((listed.created_at, listed.last_active_at, listed.device["name"]), (None, None, None))
+        self.visit(browser, lambda request: request.session.get("n"))
+        self.await_devices(("192.0.2.7", "laptop"))
+        (listed,) = SessionService.get_active_sessions(self.user)
+        self.assertIsNone(listed.created_at)
+        self.assertIsNotNone(listed.last_active_at)
+        self.assertEqual(self.event_types(), ["created"])
 
     def test_a_save_by_somebody_else_keeps_the_device(self) -> None:
         browser, staff, copies = self.log_in(), Client(), []

@@ -99,20 +99,32 @@ def revoke_user(body: Dict[str, Any], headers: Dict[str, Any], kept_key: Optiona
 
 
 def unlisted(user: Any, listed: Iterable[UserSession]) -> List[UserSession]:
-    """Returns a user's sessions of ``SESSION_ENGINE``. Those in ``listed`` only get their ``item_key``."""
+    """Returns a user's sessions of ``SESSION_ENGINE``. Those in ``listed`` are only completed."""
     active: List[UserSession] = []
     linked = {session.id: session for session in listed}
     user_id = users.id_of(user) if users.has_id(user) else None
     for key, item in sessions.find_all(sessions.get_items().keys(users.primary_key_of(user) or "nobody")):
+        login = sessions.SessionStore().decode(item.value.decode(errors="replace")).get(sessions.LOGIN, {})
         if item.session_id in linked:
             linked[item.session_id].item_key = key
+            _drop_times_of_import(linked[item.session_id], has_login_time=bool(login))
         else:
-            login = sessions.SessionStore().decode(item.value.decode(errors="replace")).get(sessions.LOGIN, {})
             expires_at = now() + timedelta(seconds=item.ttl)
             known = {"created_at": parse_datetime(login.get("time", "")), "device": login.get("device")}
             active.append(UserSession(id=key, user_id=user_id, expires_at=expires_at, **known))
             active[-1].item_key = key
     return active
+
+
+def _drop_times_of_import(session: UserSession, has_login_time: bool) -> None:
+    """Removes the times of a linked login that only say when it was imported or adopted."""
+    linked = int(session.id.replace("-", "")[:12], 16) / 1000  # a UUID of version 7 begins with its time
+    has_device = session.device["ip"] or session.device["user_agent"]
+    was_adopted = abs(session.created_at.timestamp() - linked) >= 10 or not has_device
+    if was_adopted and abs(session.last_active_at.timestamp() - linked) < 10:
+        session.last_active_at = None
+    if not has_login_time:
+        session.created_at = None
 
 
 def end(session: AnySession) -> bool:

@@ -6,8 +6,13 @@ import type { ItemLogin, Items, Value } from "./surface.js";
 import { wellFormed } from "./well-formed.js";
 import { subjectOf } from "./transport/written.js";
 
-/** The options of `get` in the stores of this package. With `textOnly`, the `value` of a text item may be empty, which saves a copy. */
-export type StoreReading = CallOptions & { textOnly?: boolean };
+/** The options of `get` in the stores of this package. */
+export interface StoreReading extends CallOptions {
+  /** Lets the `value` of a text item be empty, which saves a copy. */
+  textOnly?: boolean;
+  /** The browser whose own session the item is. The read then counts as activity of a linked login. */
+  visitor?: Client | undefined;
+}
 
 /** The browser that uses a linked session. */
 export type Client = Pick<ItemLogin, "ip" | "userAgent">;
@@ -36,7 +41,8 @@ export function itemsOf(scope: Scope, namespace: string): StoreItems {
   const at = (key: string): string => `${all}${segment(key)}/`;
   return {
     async get(key, options: StoreReading = {}) {
-      const answer = await orNull(scope.read(at(key), options), "not_found");
+      const headers = options.visitor && { "Holdfast-Touch": "yes", ...clientHeaders(options.visitor) };
+      const answer = await orNull(scope.read(at(key), options, headers), "not_found");
       return answer && Object.assign(value(answer, options.textOnly), version(answer), { ttl: Number(answer.headers.get("holdfast-ttl")) });
     },
     async set(key, value, options) {

@@ -131,7 +131,7 @@ export function randomCalls(seed: number, issuer: Issuer, count: Count): () => C
   const ofItems = [
     ...[put, put, put, put, put, put, put, put, putMany, deleteMany, deleteMany],
     () => call("GET /api/items/{namespace}/", [key], { query: { owner: maybe(user()), values: maybe(true), limit: limit() } }),
-    () => call("GET /api/items/{namespace}/{key}/", [key]),
+    () => call("GET /api/items/{namespace}/{key}/", [key], { headers: { "Holdfast-Touch": maybe("yes", "no") } }),
     () => call("DELETE /api/items/{namespace}/{key}/", [key], { headers: ifItem() }),
     () => call("POST /api/items/{namespace}/{key}/touch/", [key], { headers: lasting() }),
     () => call("POST /api/items/{namespace}/{key}/take/", [key], { headers: ifItem() }),

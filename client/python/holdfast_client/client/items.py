@@ -60,8 +60,15 @@ class Items:
         """Returns the item, or None if it does not exist. With ``strong``, the result includes the latest writes of
         other processes.
         """
+        return self._get(key, {"Holdfast-Consistency": "strong"} if strong else None)
+
+    def _visit(self, key: str, device: Dict[str, str]) -> Optional[Item]:
+        """Like :meth:`get`, but counts as activity of a linked login. ``device`` has the browser's headers."""
+        return self._get(key, {**device, "Holdfast-Touch": "yes"})
+
+    def _get(self, key: str, headers: Optional[Dict[str, str]]) -> Optional[Item]:
         try:
-            return Item(self._holdfast.read(self._at(key), {"Holdfast-Consistency": "strong"} if strong else None))
+            return Item(self._holdfast.read(self._at(key), headers))
         except NotFoundError:
             return None
 

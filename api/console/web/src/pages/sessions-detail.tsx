@@ -13,9 +13,9 @@ import { Callout, Copy } from './parts'
 import { findAny, personOf, type Profile, type Session } from './sessions-api'
 import { askToEnd, askToEndAll, askToEndOthers } from './sessions-end'
 import { History } from './sessions-events'
-import { deviceName, hasSecondFactor, legible, methodsText, personName, userName } from './sessions-login'
+import { deviceName, hasSecondFactor, legible, loginTime, methodsText, personName, userName } from './sessions-login'
 import { idOfToken, listAddress, searchAddress, type Person } from './sessions-search'
-import { LastUse } from './sessions-table'
+import { AgoIfKnown, LastUse } from './sessions-table'
 
 /** The page of a session. `id` is from the address. */
 export function SessionDetail({ id }: { id: string }) {
@@ -105,7 +105,7 @@ function Details({ of: session }: { of: Session }) {
   const { device } = session
   const rows: [name: string, value: ComponentChildren][] = [
     ['Last used', <LastUse of={session} />],
-    ['Began', <><Ago at={session.created_at} />{device.first_ip && <> from {device.first_ip}</>}</>],
+    ['Began', <><AgoIfKnown at={loginTime(session)} />{device.first_ip && <> from {device.first_ip}</>}</>],
     ['Ends', <Ending of={session} />],
     ['Login', <Login of={session} />],
     ['Application', session.app],

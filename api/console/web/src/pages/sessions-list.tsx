@@ -13,7 +13,7 @@ import { endedHere, findAlike, listSessions, profileOf, type Session, type Sessi
 import { askToEndAll, askToEndChosen } from './sessions-end'
 import { History } from './sessions-events'
 import { askToEndEveryone } from './sessions-everyone'
-import { deviceName, legible, personName, programOf, userName } from './sessions-login'
+import { deviceName, lastUseTime, legible, loginTime, personName, programOf, userName } from './sessions-login'
 import { auditAddress, listAddress, searchAddress, type Selection } from './sessions-search'
 import { Profiles, SessionTable } from './sessions-table'
 
@@ -267,7 +267,11 @@ async function readAll(of: Selection): Promise<Session[]> {
 
 const save = (format: Format, { user, tenant }: Selection, sessions: Session[]) => saveTable(format, `sessions-${[user, tenant].filter(Boolean).join('-') || 'newest'}`, [
   ['user', 'tenant', 'device', 'label', 'address', 'address at login', 'logged in', 'last used', 'ends', 'session', 'browser', 'name', 'email'],
-  ...sessions.map(({ user_id, tenant_id, device, created_at, last_active_at, expires_at, id, name, email }) => [
-    user_id, tenant_id, programOf(device), device.label, device.ip, device.first_ip, created_at, last_active_at, expires_at, id, device.user_agent, name, email,
-  ]),
+  ...sessions.map((session) => {
+    const { user_id, tenant_id, device, expires_at, id, name, email } = session
+    return [
+      user_id, tenant_id, programOf(device), device.label, device.ip, device.first_ip,
+      loginTime(session), lastUseTime(session), expires_at, id, device.user_agent, name, email,
+    ]
+  }),
 ])

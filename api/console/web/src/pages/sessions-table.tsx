@@ -5,7 +5,10 @@ import { Table, type Column } from '../ui/table'
 import { Ago } from '../ui/time'
 import { isMarked, personOf, type Profile, type Session } from './sessions-api'
 import { askToEnd } from './sessions-end'
-import { chosenName, deviceName, hasSecondFactor, identity, legible, personName, programOf, tenantName, userName } from './sessions-login'
+import {
+  chosenName, deviceName, hasSecondFactor, identity, lastUseTime, legible, loginTime, personName, programOf, tenantName,
+  userName,
+} from './sessions-login'
 import { listAddress, searchAddress, type Person } from './sessions-search'
 
 interface SessionTableProps {
@@ -49,7 +52,7 @@ export function SessionTable({ caption, withUsers, sessions, ended, chosen, choo
   const rest: Column<Session>[] = [
     { title: 'Logged in from', cell: ({ device: { first_ip, ip } }) => first_ip ?? ip ?? <span class="dim">unknown</span> },
     { title: 'Last used', cell: (session) => <LastUse of={session} /> },
-    { title: 'Began', cell: ({ created_at }) => <Ago at={created_at} /> },
+    { title: 'Began', cell: (session) => <AgoIfKnown at={loginTime(session)} /> },
     { title: 'Ends', cell: ({ id, expires_at }) => (ended.has(id) ? '–' : <Ago at={expires_at} />) },
     {
       title: 'Actions',
@@ -91,8 +94,14 @@ export function Profiles({ of: sessions }: { of: Profile[] }) {
 }
 
 /** When a session was used last, and from where, if that is another address than at the login. */
-export function LastUse({ of: { last_active_at, device: { ip, first_ip } } }: { of: Session }) {
-  return <span><Ago at={last_active_at} />{ip && first_ip && ip !== first_ip && <span class="dim use-address"> from {ip}</span>}</span>
+export function LastUse({ of: session }: { of: Session }) {
+  const { ip, first_ip } = session.device
+  const from = ip && first_ip && ip !== first_ip && <span class="dim use-address"> from {ip}</span>
+  return <span><AgoIfKnown at={lastUseTime(session)} />{from}</span>
+}
+
+export function AgoIfKnown({ at }: { at: string | undefined }) {
+  return at ? <Ago at={at} /> : <span class="dim">Unknown</span>
 }
 
 /** What is special about a session. */

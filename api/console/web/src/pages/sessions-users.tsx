@@ -12,7 +12,7 @@ import {
   findPeople, listPeople, listSessions, listTenants, listUsers, personOf, searchSessions, tenantOf, type Listed, type Profile,
 } from './sessions-api'
 import { Meant, Progress, SessionList } from './sessions-list'
-import { legible } from './sessions-login'
+import { legible, loginTime } from './sessions-login'
 import { bareID, listAddress, searchAddress, type Person, type Selection } from './sessions-search'
 import { PersonLink } from './sessions-table'
 
@@ -71,7 +71,8 @@ async function lookUp(text: string, signal: AbortSignal) {
     listSessions({ user: text }, { limit: 20 }, signal), listUsers(id, { whole: true, limit: 20 }, signal), listUsers(id, { limit: 50 }, signal), listTenants(id, signal),
     listPeople(text, signal),
   ])
-  const exact = own.sessions.length > 0 || own.item_namespaces ? [{ user_id: text, last_login: own.sessions[0]?.created_at }] : []
+  const last_login = own.sessions[0] && loginTime(own.sessions[0])
+  const exact = own.sessions.length > 0 || own.item_namespaces ? [{ user_id: text, last_login }] : []
   return { users: [...exact, ...whole.users, ...begun.users], sessions: own.sessions, tenants, people }
 }
 
@@ -94,7 +95,7 @@ export function Matches({ text }: { text: string }) {
     else byID.set(match.person.user, [...known, match])
   }
   for (const session of sessions) {
-    const { user_id: user, created_at: at } = session
+    const [user, at] = [session.user_id, loginTime(session)]
     if (user !== null) add({ person: personOf(user, session), profiles: [session], at })
   }
   for (const listed of indexed.data?.people ?? []) {

@@ -2,13 +2,14 @@ import type { SessionData } from "express-session";
 import { isWorkers } from "../builtins.js";
 import { VersionConflictError } from "../errors.js";
 import { httpTransport } from "../http/index.js";
+import type { Client } from "../items.js";
 import type { Exchange } from "../options.js";
 import { type Found, Sessions } from "../stores/sessions.js";
 import { type Name, nameOf, Texts } from "../stores/texts.js";
 import { Calls } from "./calls.js";
 import { Move } from "./move.js";
 import { OldStore, ttlOf } from "./old-store.js";
-import { Pages, type Request } from "./pages.js";
+import { Pages, type Request, watchArrivals } from "./pages.js";
 import { Renewals } from "./renewals.js";
 import { Responses } from "./response.js";
 import { SealedIds } from "./sealed-ids.js";
@@ -56,6 +57,9 @@ export class Core {
     const marks = this.texts.beside("holdfast.sign-ins");
     this.renewals = new Renewals(this.sessions, this.pages, this.settings, marks);
     this.move = old ? new Move(this, old, namespace, marks) : undefined;
+    if (options.linkSessions) {
+      watchArrivals();
+    }
   }
 
   /** Runs a write after this process's earlier ones, and passes it on to the store in `from`. */
@@ -76,8 +80,8 @@ export class Core {
     return this.move ? this.move.end(name) : this.sessions.delete(name);
   }
 
-  async read(name: Name): Promise<SessionData | null> {
-    const found = await this.sessions.get(name);
+  async read(name: Name, visitor?: Client): Promise<SessionData | null> {
+    const found = await this.sessions.get(name, visitor);
     return found && this.restore(found);
   }
 

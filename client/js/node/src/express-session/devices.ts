@@ -5,7 +5,7 @@ import type { Core } from "./core.js";
 import { type FastifySession, fieldsToKeep, isFastify, storeIdOf } from "./fastify.js";
 import type { Request } from "./pages.js";
 
-/** A session as returned by `devices`. Only a linked login has `device` and the times. */
+/** A session as returned by `devices`. Only a linked login has `device` and the times, as far as they're known. */
 export interface Device extends Partial<Pick<Session, "device" | "created_at" | "last_active_at" | "expires_at">> {
   /** Identifies the session for `signOutDevice`. It isn't the id in the cookie, and grants no access. */
   id: string;
@@ -146,7 +146,9 @@ function detailsOf(login: Session | undefined): Partial<Device> {
     return {};
   }
   const { device, created_at, last_active_at, expires_at } = login;
-  return { device, created_at, last_active_at, expires_at };
+  // Without a device, a time only says when the login was imported or adopted.
+  const wasSeen = device.ip || device.user_agent;
+  return { device, ...(device.first_ip && { created_at }), ...(wasSeen && { last_active_at }), expires_at };
 }
 
 /** Returns the name under which a request's session is stored. */

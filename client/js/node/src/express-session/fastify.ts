@@ -2,6 +2,7 @@
  * @fastify/session copies each session that it reads, so the store can't recognize sessions by their identity. Instead, a
  * stored session has a generation, which changes at each `regenerate`.
  */
+import { unescape } from "node:querystring";
 import type { SessionData } from "express-session";
 
 const metadata = "__fastifySessionMetadata";
@@ -18,6 +19,12 @@ export const isFastify = (session: object): session is FastifySession =>
   "encryptedSessionId" in session && typeof Reflect.get(session, "isModified") === "function";
 
 export const storeIdOf = (session: FastifySession): string => session.sessionStoreId ?? session.sessionId;
+
+/** Reports whether a Cookie header names a session. Since 11.2, the cookie has both ids as JSON, in base64url. */
+export function namesSession(cookies: string, storeId: string): boolean {
+  const beginning = Buffer.from(`[${JSON.stringify(storeId)},`).toString("base64url").slice(0, -1);
+  return [storeId, beginning].some((text) => unescape(cookies).includes(text));
+}
 
 /** Returns the fields that a new generation can take over. */
 export const fieldsToKeep = (session: FastifySession): string[] => Object.keys(session).filter((field) => field !== metadata);

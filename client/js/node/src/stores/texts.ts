@@ -88,9 +88,10 @@ export class Texts {
     warnWith(this.#holdfast, message);
   }
 
-  /** Returns a text, or null if it does not exist or no secret decrypts it. */
-  async get(name: Name): Promise<Text | null> {
-    const item = await this.#items.get(name, this.#reading);
+  /** Returns a text, or null if it does not exist or no secret decrypts it. A `visitor`'s read is activity. */
+  async get(name: Name, visitor?: Client): Promise<Text | null> {
+    const reading: StoreReading = visitor ? { ...this.#reading, visitor } : this.#reading;
+    const item = await this.#items.get(name, reading);
     return item && this.#open(name, item);
   }
 

@@ -27,8 +27,11 @@ export function itemRoutes(items: KeptItems): Route[] {
   ];
 
   return [
-    route("GET", "*/*", (_, name) => {
+    route("GET", "*/*", (call, name) => {
       const item = found(items.get(name));
+      if (call.header("holdfast-touch") === "yes") {
+        items.links?.follow(call, item);
+      }
       return { headers: { ...headers(item), "Content-Type": item.type }, body: item.value };
     }),
     route("PUT", "*/*", (call, name) => {

@@ -54,7 +54,7 @@ export class Links {
     return [item, !!continued];
   }
 
-  /** Gives an item's session the item's expiry. */
+  /** Records a use of an item's session, and gives it the item's expiry. */
   follow(call: Call, { session, ends }: KeptItem): void {
     if (session) {
       this.#sessions.touch(session, call.client);

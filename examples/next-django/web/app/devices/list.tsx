@@ -18,14 +18,15 @@ export function DeviceList({ devices, remove }: Props): ReactNode {
     <ul>
       {rows.map((row) => {
         const live = devices.find(({ id }) => id === row.id);
-        const { id, device, is_current, created_at, last_active_at } = live ?? row;
+        const { id, device, store, is_current, created_at, last_active_at } = live ?? row;
         return (
           <li key={id}>
             <div>
               <b>{device.name ?? "Unknown device"}</b> {device.ip}
             </div>
-            <small>Logged in <Time value={created_at} /></small>
-            <small>Last active <Time value={last_active_at} /></small>
+            {/* A migrated login of Django has only the times of its import. */}
+            <small>{(!store || device.first_ip) && <>Logged in <Time value={created_at} /></>}</small>
+            <small>{(!store || device.ip) && <>Last active <Time value={last_active_at} /></>}</small>
             <ActionButton
               className="quiet"
               action={() => remove(id)}
