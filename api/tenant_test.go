@@ -84,6 +84,7 @@ var tenantCases = map[string]struct {
 	"deleteSessionByID":     {path: "/api/sessions/by-id/ID/", status: 404},
 	"searchSessions":        {path: "/api/sessions/search/", body: `{"emails":["u1@example.com"]}`, status: 200},
 	"listUsers":             {path: "/api/users/?prefix=u&tenant_id=globex", status: 403},
+	"eraseOwnUser":          {path: "/api/users/erase/", body: `{"user_id":"u1"}`, status: 200},
 	"listPeople":            {path: "/api/people/?user_id=u1", status: 403},
 	"listTenants":           {path: "/api/tenants/?like=Globex", status: 403},
 	"createToken":           {path: "/api/tokens/", headers: "Holdfast-Session: SESSION", body: `{"audience":"a"}`, status: 401},

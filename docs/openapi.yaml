@@ -113,7 +113,7 @@ tags:
   - name: users
     x-displayName: Users and devices
     description: "List, update, and revoke the sessions of a user, a tenant, or everyone."
-    x-order: [listSessions, searchSessions, getSessionByID, patchSessionByID, deleteSessionByID, patchUserSessions, invalidateAllSessions, backchannelLogout, listUsers, listPeople, listTenants, getStats, revokeAllSessions, eraseUser]
+    x-order: [listSessions, searchSessions, getSessionByID, patchSessionByID, deleteSessionByID, patchUserSessions, invalidateAllSessions, eraseOwnUser, backchannelLogout, listUsers, listPeople, listTenants, getStats, revokeAllSessions, eraseUser]
   - name: tokens
     x-displayName: Tokens
     description: "Get short-lived JWTs and a provider's access tokens, and check session tokens in bulk."
@@ -1269,6 +1269,57 @@ paths:
                   items_hidden: {const: true, description: "Present whenever a limited key names a user, because that user may own items in other namespaces."}
                   applied_on: {type: array, items: {type: string}, description: "With ?wait=all: IDs of the members that have applied the write."}
                   missing: {type: array, items: {type: string}, description: "With ?wait=all: members that are down or reject reads. Without it, this is only present if the call took 14 seconds: these nodes may still accept the sessions, for at most `max_staleness`."}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/users/erase/:
+    post:
+      operationId: eraseOwnUser
+      tags: [users]
+      summary: Erase a user of your app.
+      description: |
+        Needs a service key without `Holdfast-Session`. Logs the user out everywhere, and deletes their sessions, events, login
+        history, and items. If `done` is false, repeat the request. An ID without any data is a success. The audit trail records
+        each call with its key.
+
+        A tenant key erases its tenant's user. Any other key erases the user outside the tenants that have or had a key, so apps
+        with plain keys share their users. The call reaches only the items in the key's namespaces. For a plain key, those are all
+        that no tenant's valid key lists.
+
+        With tenant keys, the request fails with 409 `change_refused`, before any change, in two cases:
+
+        - Some of those items could be another person's. Delete the user's items by their owner first, or ask an operator.
+        - A node doesn't respond, and its keys file could change whose the data is. Retry when the node is back.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/api/users/erase/ -H "Authorization: Bearer $KEY" --json '{"user_id":"eve"}'
+      security: [{bearer: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [user_id]
+              additionalProperties: false
+              properties:
+                user_id: {type: string, maxLength: 256, description: "The user's ID."}
+                owners: {type: [array, "null"], maxItems: 16, items: {type: string}, description: "The owners whose items are deleted, instead of `user_id`. Items that are linked to the user's sessions are always deleted."}
+      responses:
+        "200":
+          description: Whether the erasure is complete.
+          headers:
+            Holdfast-Index: {$ref: "#/components/headers/Index"}
+            Holdfast-Node: {$ref: "#/components/headers/Node"}
+            Holdfast-Request-ID: {$ref: "#/components/headers/RequestID"}
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [done]
+                additionalProperties: false
+                properties:
+                  done: {type: boolean, description: "False if time ran out. The same request then continues."}
+                  missing: {type: array, items: {type: string}, description: "Only after 14 seconds: nodes that may still accept the sessions, for at most `max_staleness`."}
         default: {$ref: "#/components/responses/Problem"}
   /api/sessions/by-id/{id}/:
     parameters:

@@ -204,6 +204,9 @@ func (s *Server) AuditEntry(c *request.Call) (*session.AuditEntry, error) {
 			details[strings.TrimLeft(name, ":?")] = value
 		}
 	}
+	if rule.KeySelects && entry.TenantID == "" {
+		details["tenant_has_key"] = false
+	}
 	if rule.ChangedKeys {
 		details["changed"] = changedKeys(members)
 	}

@@ -61,7 +61,7 @@ func (c *call) history() (reply, error) {
 	}
 	var shown holdfast.UserHistory
 	for _, e := range slices.Backward(c.twin.log.events) {
-		if e.UserID == user && e.Device != nil {
+		if e.UserID == user && isInHistory(user, e.Type, e.Reason) {
 			shown.Events = append(shown.Events, e.Event)
 		}
 	}

@@ -63,7 +63,7 @@ func (l *eventLog) record(what holdfast.EventType, about *session, reason string
 		impersonator = &holdfast.Impersonator{UserID: about.Impersonator.UserID}
 	}
 	var device *holdfast.Device // only the events of a user's history have one
-	if about.UserID != "" && what != holdfast.EventUpdated && what != holdfast.EventRefreshed && (what != holdfast.EventRotated || reason != "") {
+	if isInHistory(about.UserID, what, reason) {
 		last := about.Device
 		device = &last
 	}
@@ -73,6 +73,22 @@ func (l *eventLog) record(what holdfast.EventType, about *session, reason string
 	}})
 	close(l.news)
 	l.news = make(chan struct{})
+}
+
+// isInHistory reports whether a user's history shows such an event.
+func isInHistory(user string, what holdfast.EventType, reason string) bool {
+	return user != "" && what != holdfast.EventUpdated && what != holdfast.EventRefreshed &&
+		(what != holdfast.EventRotated || reason != "")
+}
+
+// erase deletes a user's events, and removes the user's device from the events of those whom they impersonated.
+func (l *eventLog) erase(user string) {
+	l.events = slices.DeleteFunc(l.events, func(e event) bool { return e.UserID == user })
+	for i, e := range l.events {
+		if e.Impersonator != nil && e.Impersonator.UserID == user {
+			l.events[i].Device = nil
+		}
+	}
 }
 
 // end returns the position after all events.

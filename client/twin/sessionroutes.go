@@ -23,6 +23,7 @@ var sessionRoutes = map[string]handler{
 	"POST /api/sessions/step-up/{$}":        (*call).stepUp,
 	"POST /api/sessions/impersonate/{$}":    (*call).impersonate,
 	"POST /api/sessions/invalidate-all/{$}": (*call).logOutEverywhere,
+	"POST /api/users/erase/{$}":             (*call).erase,
 	"GET /api/sessions/by-id/{id}/{$}":      (*call).named,
 	"PATCH /api/sessions/by-id/{id}/{$}":    (*call).patchNamed,
 	"DELETE /api/sessions/by-id/{id}/{$}":   (*call).revokeNamed,
@@ -242,6 +243,34 @@ func (c *call) logOutEverywhere() (reply, error) {
 		body["applied_on"], body["missing"] = []string{"twin"}, []string{}
 	}
 	return reply{body: body}, nil
+}
+
+func (c *call) erase() (reply, error) {
+	var want struct {
+		UserID string `json:"user_id"`
+		Owners []string
+	}
+	if err := cmp.Or(c.needService(), c.read(&want)); err != nil {
+		return reply{}, err
+	}
+	if err := needUser(want.UserID); err != nil {
+		return reply{}, err
+	}
+	if slices.Contains(want.Owners, "") {
+		return reply{}, invalid("an owner is empty")
+	}
+	if want.Owners == nil {
+		want.Owners = []string{want.UserID}
+	}
+	c.twin.sessions.revoke(c.twin.sessions.of(want.UserID), "everywhere")
+	c.twin.sessions.logOut(want.UserID)
+	for name, each := range c.twin.items {
+		if slices.Contains(want.Owners, each.owner) {
+			c.removeItem(name, "everywhere")
+		}
+	}
+	c.twin.log.erase(want.UserID)
+	return reply{body: map[string]bool{"done": true}}, nil
 }
 
 // byID returns the session whose id is in the path, and the caller's own session. If the call has only a service key,

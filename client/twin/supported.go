@@ -18,6 +18,7 @@ var understood = map[string]string{
 	"POST /api/sessions/refresh/":                  "rotate",
 	"POST /api/sessions/step-up/":                  "auth",
 	"POST /api/sessions/invalidate-all/":           "?wait user_id keep_current",
+	"POST /api/users/erase/":                       "user_id owners",
 	"GET /api/sessions/":                           "?user_id ?limit ?cursor",
 	"PATCH /api/sessions/":                         "?user_id",
 	"POST /api/introspect/":                        "tokens touch",

@@ -30,6 +30,7 @@ var (
 //  3. An erasure is refused, before any change, exactly if the cluster can't know whose the data is.
 //  4. The most exact command works.
 //  5. Reads tell the same people apart.
+//  6. An app's own key erases only its person, in its namespaces, and its responses name nothing.
 func TestPeopleModel(t *testing.T) {
 	t.Parallel()
 	// Each erasure waits for a second, so more worlds run at once than -parallel would allow.
@@ -52,6 +53,7 @@ func (w *peopleWorld) check(seed uint64) {
 		ids = append(ids, w.populate(fmt.Sprintf("%x-%d", w.rng.Uint32(), i)))
 	}
 	ids = append(ids, w.rareIDs(seed)...)
+	closing := w.closingIDs(seed)
 	for _, command := range w.retire {
 		w.says(exitDone, command)
 	}
@@ -62,6 +64,9 @@ func (w *peopleWorld) check(seed uint64) {
 		id.checkKeylessTenant()
 		id.checkBareErasure()
 		id.operate()
+	}
+	for _, id := range closing {
+		id.eraseByApp()
 	}
 }
 
@@ -496,5 +501,45 @@ func (id *sharedID) operate() {
 			return
 		}
 		id.expect(lost == nil, "a refused erasure has deleted", lost)
+	}
+}
+
+// closingIDs stores the IDs that apps erase themselves.
+func (w peopleWorld) closingIDs(seed uint64) (ids []*sharedID) {
+	w.rng = rand.New(rand.NewPCG(seed, 2))
+	for i := range 6 {
+		ids = append(ids, w.populate(fmt.Sprint("closing-", i)))
+	}
+	return ids
+}
+
+// eraseByApp has an app erase the ID with its own key, whether or not that app has such a user.
+func (id *sharedID) eraseByApp() {
+	app := oneOf(id.rng, slices.DeleteFunc(slices.Clone(id.apps), func(a modelApp) bool {
+		return a.fate != "plain" && a.fate != "valid"
+	})...)
+	reaches := func(space string) bool {
+		ofTenant := func(a modelApp) bool { return a.tenant != "" && slices.Contains(a.inUse, space) }
+		return slices.Contains(app.listed, space) || app.fate == "plain" && !id.anyApp(ofTenant)
+	}
+	doubt := slices.ContainsFunc(id.of("item", belonging.where), func(space string) bool {
+		return reaches(space) && !slices.Equal(id.suspects(space), []string{app.tenant})
+	})
+	got := id.Ask("POST", "/api/users/erase/", "Bearer "+app.key, `{"user_id":"`+id.user+`"}`)
+	id.story += fmt.Sprintf("\nthe app %q gets %d %s", app.tenant, got.Status, got.Body)
+	if doubt {
+		names := regexp.MustCompile(`\b(acme|beta|gamma|club|office|shared|old)`)
+		id.expect(got.Status == http.StatusConflict && !names.MatchString(got.Body), "want a refusal without names")
+	} else {
+		id.expect(strings.TrimSpace(got.Body) == `{"done":true}`, "want a success without names and counts")
+	}
+	events := id.events("")
+	for _, b := range id.has {
+		isLeft := events[b.person]
+		if b.kind != "events" {
+			isLeft = id.Ask("GET", b.path, "Bearer "+id.Cluster.Operator, "").Status == http.StatusOK
+		}
+		isCovered := !doubt && b.person == app.tenant && (b.kind != "item" || reaches(b.namespace))
+		id.expect(isLeft != isCovered, b, "should be erased:", isCovered)
 	}
 }

@@ -285,6 +285,7 @@ func (w *writes) logouts() {
 		{"everywhere", "POST /api/sessions/invalidate-all/", w.service(), `{"user_id":"everywhere"}`},
 		{"tenant", "POST /cluster/sessions/revoke-all/", w.operator(), `{"tenant_id":"tenant"}`},
 		{"erased", "POST /cluster/users/erase/", w.operator(), `{"user_id":"erased"}`},
+		{"closed", "POST /api/users/erase/", w.service(), `{"user_id":"closed"}`},
 	} {
 		created := w.send("POST /api/sessions/create/", w.service(), fmt.Sprintf(`{"user_id":%q,"tenant_id":%[1]q}`, end.user))
 		session := "Session " + w.text(created, "token")

@@ -11,7 +11,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Cluster, startCluster } from "../../testing/cluster.js";
 import { type Call, randomCalls } from "./random-calls.js";
 
-const [firstSeed, lastSeed] = (process.env["HOLDFAST_TEST_SEEDS"] ?? "1-40").split("-").map(Number) as [number, number];
+const [firstSeed, lastSeed] = (process.env["HOLDFAST_TEST_SEEDS"] ?? "1-46").split("-").map(Number) as [number, number];
 const callsPerSeed = 60;
 const [writableKeys, protectedKeys] = [["theme", "cart"], ["plan", "role.*"]];
 

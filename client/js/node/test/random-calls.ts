@@ -137,9 +137,12 @@ export function randomCalls(seed: number, issuer: Issuer, count: Count): () => C
     () => call("POST /api/items/{namespace}/{key}/take/", [key], { headers: ifItem() }),
     () => call("POST /api/items/{namespace}/{key}/increment/", [key], { ...owned(), body: { by: maybe(-2, 0, 5) } }),
   ];
+  const erase = (): Call =>
+    call("POST /api/users/erase/", [key], { body: { user_id: user(), owners: maybe([], [user()]) } });
   const all = [
     ...(seed % 3 ? ofSessions : ofItems), // fewer kinds of calls meet each other more often
     providerLogout,
+    ...(seed % 50 > 40 ? [erase] : []), // only a few seeds, because a node takes a second for each
     () => call("POST /api/sessions/invalidate-all/", [key, login, ...visitor], {
       query: { wait: maybe("all") },
       body: { user_id: maybe(user()), keep_current: maybe(true) },

@@ -81,6 +81,8 @@ var sessionOperations = []*operation{
 	{id: "listSessions", line: "GET /api/sessions/?tenant_id={some tenant}", alone: backends | staff, rule: namesSomeTenant},
 	{id: "patchUserSessions", line: "PATCH /api/sessions/?user_id={someone}", body: `{"{field}":"{value}"}`, alone: backends, withToken: backends, rule: patchUser, weight: 3},
 	{id: "listUsers", line: "GET /api/users/", alone: backends | staff},
+	// The model keeps every event, so this user has none. TestPeopleModel checks whom an erasure reaches.
+	{id: "eraseOwnUser", line: "POST /api/users/erase/", body: `{"user_id":"nobody"}`, alone: backends},
 	{id: "listPeople", line: "GET /api/people/?user_id={someone}", alone: allTenants | staff},
 	{id: "listTenants", line: "GET /api/tenants/?like=acme", alone: allTenants | staff},
 	{id: "invalidateAllSessions", line: "POST /api/sessions/invalidate-all/", body: `{"keep_current":{flag}}`, alone: loginJWT, withToken: holders, rule: logOutOwnUser, weight: 2},

@@ -1,6 +1,6 @@
 import type { SessionEvent } from "../types.js";
 import type { Call } from "./call.js";
-import type { Filter, Log } from "./log.js";
+import { type Filter, isInHistory, type Log } from "./log.js";
 import { page, type Reply, type Route, type State } from "./route.js";
 
 /** The routes for events and statistics, as in docs/openapi.yaml. */
@@ -21,7 +21,7 @@ export function eventRoutes({ log, sessions, items }: State): Route[] {
     const limit = call.limit(100, 1000);
     call.own();
     const user = call.user(call.query("user_id"));
-    const events = log.events.filter((event) => event.device && event.user_id === user).reverse();
+    const events = log.events.filter((event) => isInHistory(event) && event.user_id === user).reverse();
     return page(call, events, ({ id }) => id, (events) => ({ events, complete_since: null }), limit);
   };
   const stats = (call: Call): Reply => {

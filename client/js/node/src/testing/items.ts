@@ -61,6 +61,13 @@ export class KeptItems {
     }
   }
 
+  /** Deletes the items of these owners in all namespaces. */
+  erase(owners: (string | null)[]): void {
+    const names = [...this.#kept].filter(([, item]) => owners.includes(item.owner)).map(([name]) => name);
+    names.forEach((name) => this.links?.end(this.get(name), "everywhere"));
+    this.delete(...names);
+  }
+
   increment(name: string, by: number, ttl: number, owner: string | null): KeptItem {
     const item = this.get(name);
     const count = item ? Number(/^-?\d+$/.exec(new TextDecoder().decode(item.value))?.[0]) : 0;

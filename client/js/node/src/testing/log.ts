@@ -5,12 +5,16 @@ export type Filter = Partial<Record<"session_id" | "user_id" | "type", string | 
 
 type Told = (event: SessionEvent) => void;
 
+/** Reports whether an event belongs to its user's history. Only those events have a device. */
+export const isInHistory = ({ user_id, type, reason }: SessionEvent): boolean =>
+  !!user_id && type !== "updated" && type !== "refreshed" && (type !== "rotated" || !!reason);
+
 /** The clock, the log index and the events of the in-memory cluster. */
 export class Log {
   readonly cluster: string = Array.from(crypto.getRandomValues(new Uint8Array(8)), (byte) =>
     byte.toString(16).padStart(2, "0"),
   ).join("");
-  readonly events: SessionEvent[] = [];
+  events: SessionEvent[] = [];
   readonly #followers = new Set<Told>();
   #ahead = 0;
   #index = 1;
@@ -40,12 +44,17 @@ export class Log {
   ): void {
     const ordinal = this.events.filter(({ id }) => id.startsWith(`${this.#index}-`)).length;
     const event = { id: `${this.#index}-${ordinal}`, type, time: new Date(this.now).toISOString(), ...of, reason };
-    const isInHistory = of.user_id && type !== "updated" && type !== "refreshed" && (type !== "rotated" || reason);
-    if (!isInHistory) {
+    if (!isInHistory(event)) {
       delete event.device;
     }
     this.events.push(event);
     this.#followers.forEach((tell) => tell(event));
+  }
+
+  /** Deletes a user's events, and removes the user's device from the events of those whom they impersonated. */
+  erase(user: string): void {
+    this.events = this.events.filter((event) => event.user_id !== user);
+    this.events.filter((event) => event.act?.sub === user).forEach((event) => delete event.device);
   }
 
   /** An id that is higher than those of all events so far. */

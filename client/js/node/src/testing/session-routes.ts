@@ -10,12 +10,14 @@ import { type Claims, duration, type Kept, timeouts, usualAbsolute, usualIdle } 
 export class SessionRoutes {
   readonly #log: State["log"];
   readonly #sessions: State["sessions"];
+  readonly #items: State["items"];
   readonly #fields: Fields;
   readonly #usedLogoutTokens = new Set<string>();
 
-  constructor({ log, sessions }: State, fields: Fields) {
+  constructor({ log, sessions, items }: State, fields: Fields) {
     this.#log = log;
     this.#sessions = sessions;
+    this.#items = items;
     this.#fields = fields;
   }
 
@@ -27,6 +29,7 @@ export class SessionRoutes {
       ["DELETE", "/api/sessions/current", (call) => this.#logOut(call)],
       ["POST", "/api/sessions/refresh", (call) => this.#refresh(call)],
       ["POST", "/api/sessions/invalidate-all", (call) => this.#logOutEverywhere(call)],
+      ["POST", "/api/users/erase", (call) => this.#erase(call)],
       ["GET", "/api/sessions/by-id/*", (call, id) => this.#show(call, this.#named(call, id!))],
       ["PATCH", "/api/sessions/by-id/*", (call, id) => this.#patchNamed(call, id!)],
       ["DELETE", "/api/sessions/by-id/*", (call, id) => this.#end(call, this.#named(call, id!))],
@@ -171,6 +174,19 @@ export class SessionRoutes {
     );
     this.#sessions.logOut(user);
     return this.#count("revoked", n, call.query("wait") ? { applied_on: ["twin"], missing: [] } : {});
+  }
+
+  #erase(call: Call): Reply {
+    call.alone();
+    const { user_id: user, owners } = call.json<{ user_id?: string; owners?: string[] | null }>();
+    if (!user || owners?.includes("")) {
+      throw invalid("the user ID or an owner is empty");
+    }
+    this.#sessions.revoke(this.#ofUser(user), "everywhere");
+    this.#sessions.logOut(user);
+    this.#items.erase(owners ?? [user]);
+    this.#log.erase(user);
+    return { body: { done: true } };
   }
 
   #end(call: Call, kept: Kept): Reply {

@@ -13,6 +13,7 @@ const understood: Record<string, string> = {
   "POST /api/sessions/refresh": "rotate",
   "POST /api/sessions/step-up": "auth",
   "POST /api/sessions/invalidate-all": "?wait user_id keep_current",
+  "POST /api/users/erase": "user_id owners",
   "GET /api/sessions": "?user_id ?limit ?cursor",
   "PATCH /api/sessions": "?user_id",
   "POST /api/introspect": "tokens touch",
