@@ -281,6 +281,20 @@ func userContract(t *testing.T, s subject) {
 
 func absentUserContract(t *testing.T, s subject) {
 	ctx := t.Context()
+	t.Run("is erased by a service", func(t *testing.T) {
+		user, items := somebody(), s.hf.Items("drafts")
+		own, other := s.logIn(t, user, nil), s.logIn(t, somebody(), nil)
+		must.Get(items.Set(ctx, user, []byte("text"), time.Minute, holdfast.Owner(user)))(t)
+		must.Do(t, s.hf.User(user).Erase(ctx))
+		_, err := own.Get(ctx)
+		wantError(t, err, holdfast.ErrSessionInvalid)
+		_, err = items.Get(ctx, user)
+		wantError(t, err, holdfast.ErrNotFound)
+		if history := must.Get(s.hf.User(user).History(ctx))(t); len(history.Events) > 0 {
+			t.Errorf("the history has %+v", history.Events)
+		}
+		must.Get(other.Get(ctx))(t)
+	})
 	t.Run("is changed in all sessions by a service", func(t *testing.T) {
 		user := somebody()
 		one, other := s.logIn(t, user, nil), s.logIn(t, user, nil)
@@ -305,6 +319,7 @@ func absentUserContract(t *testing.T, s subject) {
 			"History":     errorOf(nobody.History(ctx)),
 			"Update":      errorOf(nobody.Update(ctx, object{"plan": "pro"})),
 			"RevokeAll":   errorOf(nobody.RevokeAll(ctx)),
+			"Erase":       nobody.Erase(ctx),
 			"Impersonate": errorOf(s.logIn(t, somebody(), nil).Impersonate(ctx, holdfast.Impersonation{Reason: "support"})),
 			"Keys":        errorOf(items.Keys(ctx, holdfast.Owner(""))),
 			"DeleteOwned": errorOf(items.DeleteOwned(ctx, "")),

@@ -34,7 +34,7 @@ const (
 )
 
 // slowRoutes matches the paths for which a healthy node may need seconds. Waiting for them is no reason for a warning.
-var slowRoutes = regexp.MustCompile(`^/(cluster/|api/(sessions/(invalidate-all|current/access-token)|backchannel-logout|items/[^/]+)/(\?|$))`)
+var slowRoutes = regexp.MustCompile(`^/(cluster/|api/(sessions/(invalidate-all|current/access-token)|users/erase|backchannel-logout|items/[^/]+)/(\?|$))`)
 
 // request is a request that any node may answer. It must be safe to send repeatedly.
 type request struct {

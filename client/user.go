@@ -60,6 +60,32 @@ func (u *User) RevokeAll(ctx context.Context, options ...Option) (*Revoked, erro
 	return u.caller.revokeAll(ctx, u.id, options)
 }
 
+// Erase logs the user out everywhere, and deletes their sessions, events, login history, and the items that they own
+// in the key's namespaces. It takes at least a second, and is safe to repeat. Apps with plain keys share their users,
+// so it erases the user in all of them. With tenant keys, it returns CodeChangeRefused if the nodes can't tell whose
+// the data is.
+func (u *User) Erase(ctx context.Context, options ...Option) error {
+	u.caller.client.logouts.Note(ctx, u.id)
+	w, t := writeRequest{method: http.MethodPost, path: "/api/users/erase/"}, u.caller.terms.with(options)
+	for {
+		erased, err := decode[struct {
+			Done    bool
+			Missing []string
+		}](u.caller.writeJSON(ctx, w, map[string]string{"user_id": u.id}, t))
+		if errors.Is(err, ErrNotFound) { // an unknown user is a success, so the route is missing
+			return &Error{Code: CodeUpgradePending, Detail: "the nodes are too old to erase a user with a " +
+				"service key: upgrade them, or run `holdfast sessions erase-user`"}
+		}
+		if err != nil {
+			return err
+		}
+		warnUnconfirmed(ctx, erased.Missing)
+		if erased.Done {
+			return nil
+		}
+	}
+}
+
 // Login has the calls that a login JWT permits. Auth0 or another OpenID Connect provider has signed this JWT.
 type Login struct{ caller *caller }
 

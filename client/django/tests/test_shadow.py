@@ -213,6 +213,20 @@ class LogoutTests(TestCase):
                 self.assertEqual([self.engines_with(each, order) for each in (kept, bobs)], [[*order]] * 2)
                 self.assertEqual((log_out(ada.pk), self.engines_with(kept, order)), (1, []))
 
+    def test_an_erasure_reaches_both_engines(self):
+        ada, order = new_user("ada"), (DATABASE, HOLDFAST)
+        logins = [self.log_in(ada, *engines) for engines in (order, order[:1], order[1:])]
+        with self.use(*order):
+            SessionService.erase(ada)
+        self.assertEqual([self.engines_with(each, order) for each in logins], [[], [], []])
+
+    def test_an_erasure_reports_an_engine_without_a_list(self):
+        ada = new_user("ada")
+        SessionService.create_session(ada)
+        with self.use(CACHE, HOLDFAST):
+            self.assertRaisesRegex(HoldfastError, "still logged in", SessionService.erase, ada)
+        self.assertEqual(SessionService.get_session_events(ada), [])
+
     def test_a_devices_logout_reaches_both_engines(self):
         for number, (links, by_id) in enumerate(product((False, True), repeat=2)):
             ada, order = new_user(f"ada{number}"), (DATABASE, HOLDFAST)

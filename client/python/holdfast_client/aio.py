@@ -92,6 +92,7 @@ class AsyncSessions(Threaded[Sessions]):
     end = threaded(Sessions.end)
     end_by_id = threaded(Sessions.end_by_id)
     end_all = threaded(Sessions.end_all)
+    erase = threaded(Sessions.erase)
     update_all = threaded(Sessions.update_all)
     list = threaded(Sessions.list)
 

@@ -137,6 +137,28 @@ class SessionsTests(unittest.IsolatedAsyncioTestCase):
             self.assertEqual(connect().sessions.end_all("ada"), 2)
         self.assertIn("n3", logs.output[0])
 
+    async def test_erase_deletes_sessions_history_and_items(self) -> None:
+        holdfast, drafts = connect(), connect().items("drafts")
+        erased, other = holdfast.sessions.create("leaver"), holdfast.sessions.create("stayer")
+        drafts.put("letter", b"text", 60, owner="leaver")
+        await AsyncHoldfast(holdfast).sessions.erase("leaver")
+        self.assertIsNone(holdfast.sessions.get(erased.token))
+        self.assertIsNone(drafts.get("letter"))
+        self.assertIn(b'"events":[]', holdfast.read("/api/history/", query={"user_id": "leaver"}).body)
+        self.assertIsNotNone(holdfast.sessions.get(other.token))
+
+    def test_erase_repeats_until_done(self) -> None:
+        answers = [Answer(200, {}, b'{"done": false}'), Answer(200, {}, b'{"done": true}')]
+        with mock.patch.object(connect(), "write", side_effect=answers) as write:
+            connect().sessions.erase("ada")
+        self.assertEqual(write.call_count, 2)
+
+    def test_erase_says_to_upgrade_old_nodes(self) -> None:
+        missing = Answer(404, {"Content-Type": "application/problem+json"}, b'{"code": "not_found", "detail": ""}')
+        with mock.patch.object(connect().transport, "call", return_value=missing):
+            with self.assertRaisesRegex(HoldfastError, "upgrade them"):
+                connect().sessions.erase("ada")
+
     def test_provider_tokens_end_with_their_session(self) -> None:
         sessions = connect().sessions
         session = sessions.create("grace", app="wiki", email="grace@example.com", groups="staff", name="hopper")

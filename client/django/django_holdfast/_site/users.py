@@ -52,6 +52,20 @@ def id_of_primary_key(primary_key):
     return id_of(user) if has_id(user) else None
 
 
+def own_names(user: Model) -> List[str]:
+    """Returns the user's id and primary key, unless another user has that text as their id or primary key."""
+    others = get_user_model()._base_manager.exclude(pk=user.pk)
+
+    def is_taken(field: str, name: str) -> bool:
+        try:
+            return bool(others.filter(**{field: name}).exists())
+        except (ValueError, TypeError, OverflowError, ValidationError):  # the field can't have this value
+            return False
+
+    names = {id_of(user), primary_key_of(user)}
+    return sorted(name for name in names if not is_taken("pk", name) and not is_taken(setting("USER_ID_FIELD"), name))
+
+
 def profile_function() -> Optional[Callable[[Any], Any]]:
     """Returns the function in the setting ``PROFILE``, or None."""
     function = setting("PROFILE")

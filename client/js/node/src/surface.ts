@@ -103,6 +103,13 @@ export interface User<Data extends object = AnyData> {
   /** Applies one patch to all live sessions of the user, atomically. */
   update(patch: Patch<Data>, options?: WriteOptions): Promise<{ updated: number; index: string }>;
   revokeAll(options?: RevokeAllOptions): Promise<Revoked>;
+  /**
+   * Logs the user out everywhere, and deletes their sessions, events, login history, and the items that they own in the
+   * key's namespaces. It takes at least a second, and is safe to repeat. Apps with plain keys share their users, so it
+   * erases the user in all of them. With tenant keys, it throws `change_refused` if the nodes can't tell whose
+   * the data is.
+   */
+  erase(options?: CallOptions): Promise<void>;
 }
 
 /** The calls that need only a login JWT, and no service key. */

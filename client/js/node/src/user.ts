@@ -1,4 +1,5 @@
-import type { WriteOptions } from "./options.js";
+import { HoldfastError } from "./errors.js";
+import type { CallOptions, WriteOptions } from "./options.js";
 import { required, type Scope, sendable, withQuery } from "./scope.js";
 import { begin, listSessions, revokeAll, stepUp } from "./session.js";
 import type { Created, Login, User } from "./surface.js";
@@ -14,7 +15,28 @@ export function userSessions<Data extends object>(scope: Scope, id: string): Use
       return { updated: answer.json<{ updated: number }>().updated, index: answer.index! };
     },
     revokeAll: async (options = {}) => revokeAll(scope, whose(), options),
+    erase: async (options = {}) => erase(scope, whose(), options),
   };
+}
+
+async function erase(scope: Scope, whose: object, options: CallOptions): Promise<void> {
+  scope.rejectTenant(options);
+  for (let done = false; !done; ) {
+    const answer = await scope.write("POST", "/api/users/erase/", options, whose).catch(explainMissingRoute);
+    const erased = answer.json<{ done: boolean; missing?: string[] }>();
+    scope.transport.warnings.unconfirmed(erased.missing);
+    done = erased.done;
+  }
+}
+
+/** Erasing an unknown user is a success, so `not_found` means that the nodes lack the route. */
+function explainMissingRoute(error: unknown): never {
+  if (!(error instanceof HoldfastError) || error.code !== "not_found") {
+    throw error;
+  }
+  const detail =
+    "the nodes are too old to erase a user with a service key: upgrade them, or run `holdfast sessions erase-user`";
+  throw new HoldfastError({ code: "upgrade_pending", detail, requestId: error.requestId });
 }
 
 /** Returns the calls that need only a login JWT, and no service key. */

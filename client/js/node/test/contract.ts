@@ -227,6 +227,16 @@ export function contract(open: () => Promise<Subject>): void {
       expect(await holdfast.user(user).revokeAll()).toMatchObject({ revoked: 1 });
     });
 
+    test("is erased by a service", async () => {
+      const [user, drafts] = [somebody(), holdfast.items("drafts")];
+      const [own, other] = [await logIn(user), await logIn(somebody())];
+      await drafts.set(user, "text", { ttl: 60, owner: user });
+      await holdfast.user(user).erase();
+      expect([await own.get(), await drafts.get(user)]).toEqual([null, null]);
+      expect((await holdfast.history({ userId: user })).events).toEqual([]);
+      expect(await other.get()).not.toBeNull();
+    });
+
     test("is logged out by the identity provider", async () => {
       const user = somebody();
       const { token } = await holdfast.login(issuer.login(user)).create();
@@ -331,6 +341,7 @@ export function contract(open: () => Promise<Subject>): void {
       for (const logOut of [
         () => holdfast.user("ada").revokeAll(options),
         () => holdfast.user("ada", options).revokeAll(),
+        () => holdfast.user("ada").erase(options),
         () => holdfast.byId(id).revoke(options),
         () => holdfast.byId(id, options).revoke(),
       ]) {

@@ -173,13 +173,25 @@ class Holdfast:
     def _revoke_user(self, body: Dict[str, Any], headers: Optional[Mapping[str, str]]) -> int:
         """Sends "log out everywhere", and returns the number of sessions that have ended."""
         result = json.loads(self.write("POST", "/api/sessions/invalidate-all/", body, headers).body)
-        if result.get("missing"):
-            logger.warning(
-                "a user was logged out everywhere, but these nodes haven't confirmed it, and may accept the sessions "
-                "for a few more seconds: %s. Run `holdfast cluster status`",
-                ", ".join(result["missing"]),
-            )
+        _warn_unconfirmed(result)
         return int(result["revoked"])
+
+    def _erase(self, user_id: str, owners: Optional[List[str]] = None) -> None:
+        """Erases a user. With ``owners``, their items are deleted instead of those of ``user_id``."""
+        require("user_id", user_id)
+        done = False
+        while not done:
+            try:
+                answer = self.write("POST", "/api/users/erase/", {"user_id": user_id, "owners": owners})
+            except NotFoundError as error:  # an unknown user is a success, so the route is missing
+                detail = (
+                    "the nodes are too old to erase a user with a service key: "
+                    "upgrade them, or run `holdfast sessions erase-user`"
+                )
+                raise HoldfastError("upgrade_pending", detail, request_id=error.request_id) from None
+            result = json.loads(answer.body)
+            _warn_unconfirmed(result)
+            done = result["done"]
 
     def items(self, namespace) -> Items:
         """Returns the items of a namespace. Its name may contain letters, digits, ".", "_" and "-"."""
@@ -248,3 +260,12 @@ def with_query(path, query) -> str:
     given = {name: whole(str(value)) for name, value in (query or {}).items() if value not in (None, "")}
     text = urlencode(given)
     return f"{path}?{text}" if text else path
+
+
+def _warn_unconfirmed(result: Dict[str, Any]) -> None:
+    if result.get("missing"):
+        logger.warning(
+            "a user was logged out everywhere, but these nodes haven't confirmed it, and may accept the sessions "
+            "for a few more seconds: %s. Run `holdfast cluster status`",
+            ", ".join(result["missing"]),
+        )

@@ -194,6 +194,14 @@ class Sessions(Generic[UserSession]):
         caller = keep or current or (None if keep is None else current)
         return self._client._revoke_user(body, _acting(caller))
 
+    @keep_waiting()
+    def erase(self, user_id: str) -> None:
+        """Logs a user out everywhere, and deletes their sessions, events, login history, and the items that they own in
+        the key's namespaces. It takes at least a second, and is safe to repeat. Apps with plain keys share their users,
+        so it erases the user in all of them.
+        """
+        self._client._erase(user_id)
+
     def update_all(self, user_id: str, patch: Mapping[str, Any]) -> int:
         """Changes the data of all sessions of a user atomically, and returns their number. It is for webhooks, which
         have no session.

@@ -39,7 +39,7 @@ SLOW_ANSWER = 0.25
 SLOW_MEMORY = 300.0
 # The paths for which a healthy node may need seconds. Waiting for them is no reason for a warning.
 SLOW_ROUTES = re.compile(
-    r"/api/(sessions/(invalidate-all|current/access-token)|backchannel-logout|items/[^/]+)/(\?|$)"
+    r"/api/(sessions/(invalidate-all|current/access-token)|users/erase|backchannel-logout|items/[^/]+)/(\?|$)"
 )
 SMALL_PUT = 64 * 1024  # a put of several items is quick, like a single one, if its body has at most this many bytes
 # The requests that wait their turn on a busy node. Logouts and rotations don't.

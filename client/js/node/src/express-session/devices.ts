@@ -65,6 +65,12 @@ export class Devices {
     return count;
   }
 
+  async erase(user: string | number): Promise<void> {
+    const owner = this.#core.settings.ownerToRevoke(user, "erase");
+    await this.endAll(owner); // the nodes can't reach the store in `from`
+    await this.#core.texts.erase(owner);
+  }
+
   async revokeOthers(request: Request): Promise<void> {
     const owner = this.#ownerOfDevices(request, "revokeOthers needs");
     if (request.res?.headersSent) {

@@ -145,6 +145,11 @@ export class Texts {
     return (await this.#items.deleteOwned(owner)).deleted;
   }
 
+  /** Erases a user in the whole cluster, and not only in this namespace. */
+  erase(user: string): Promise<void> {
+    return this.#holdfast.user(user).erase();
+  }
+
   /** Returns the Holdfast sessions of a user, by their ids. */
   async sessionsOf(user: string): Promise<Map<string, Session>> {
     const all = new Map<string, Session>();

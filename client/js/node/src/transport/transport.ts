@@ -35,7 +35,7 @@ const saves = /^(PATCH \/api\/|PUT \/api\/items\/|POST \/api\/.*\/(create|increm
 const savedInOutage = "/api/backchannel-logout/";
 
 /** Matches the paths for which a healthy node may need seconds. Waiting for them is no reason for a warning. */
-const slowRoutes = /^\/api\/(sessions\/(invalidate-all|current\/access-token)|backchannel-logout|items\/[^/]+)\/(\?|$)/;
+const slowRoutes = /^\/api\/(sessions\/(invalidate-all|current\/access-token)|users\/erase|backchannel-logout|items\/[^/]+)\/(\?|$)/;
 
 /**
  * Sends requests to the cluster. If a node cannot answer, the others are tried, and after a pause all nodes again,

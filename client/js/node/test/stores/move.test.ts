@@ -43,6 +43,17 @@ test("a revocation rejects a user's unseen logins, but not those of another appl
   expect([await shop.length(), await blog.length(), await blog.ids()]).toEqual([0, 1, ["id"]]);
 });
 
+test("erase ends a user's seen and unseen logins in both stores, and deletes the history", async () => {
+  const store = open({ linkSessions: true });
+  Object.entries({ seen: "ada", unseen: "ada", other: "bob" }).forEach(([id, user]) => old.put(id, { user }));
+  await store.get("seen");
+  await store.erase("ada");
+  expect([...old.texts.keys()]).toEqual(["unseen", "other"]);
+  const found = [await store.get("seen"), await store.get("unseen"), await store.get("other")];
+  expect(found).toMatchObject([null, null, { user: "bob" }]);
+  expect((await twin.history({ userId: "ada" })).events).toEqual([]);
+});
+
 test("a logout token ends a login's seen and unseen sessions in both stores", async () => {
   const store = open({ login: ({ sid }) => sid });
   Object.entries({ seen: "one", unseen: "one", other: "two" }).forEach(([id, sid]) => old.put(id, { user: "ada", sid }));
