@@ -1,5 +1,7 @@
 """Tests of ``SessionService.erase``."""
 
+from __future__ import annotations
+
 import re
 from pathlib import Path
 from types import ModuleType
@@ -9,7 +11,6 @@ from django.contrib.auth import get_user_model, logout
 from django.shortcuts import redirect
 from django.test import Client, RequestFactory, TestCase, override_settings
 from django.urls import path
-
 from django_holdfast import cache
 from django_holdfast._site.conf import get_holdfast
 from django_holdfast.client import ImpersonatedError
@@ -93,7 +94,7 @@ class EraseTests(TestCase):
         manual = (Path(__file__).parents[3] / "docs" / "personal-data.md").read_text()
         names: dict[str, Any] = {"__name__": "views", "SessionService": SessionService}
         names.update(logout=logout, redirect=redirect)
-        exec(re.findall(r"```python\n(.+?)```", manual, re.DOTALL)[0], names)
+        exec(re.findall(r"```python\n(.+?)```", manual, re.DOTALL)[0], names)  # noqa: S102
         urls: Any = ModuleType("urls")
         urls.urlpatterns = [path("close/", names["close_account"])]
         for links in (False, True):
