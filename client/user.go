@@ -67,7 +67,7 @@ func (u *User) RevokeAll(ctx context.Context, options ...Option) (*Revoked, erro
 func (u *User) Erase(ctx context.Context, options ...Option) error {
 	u.caller.client.logouts.Note(ctx, u.id)
 	w, t := writeRequest{method: http.MethodPost, path: "/api/users/erase/"}, u.caller.terms.with(options)
-	for {
+	for range maxErasureCalls {
 		erased, err := decode[struct {
 			Done    bool
 			Missing []string
@@ -84,7 +84,12 @@ func (u *User) Erase(ctx context.Context, options ...Option) error {
 			return nil
 		}
 	}
+	return &Error{Code: CodeUnconfirmed, Detail: "the user is logged out, but the erasure is unfinished: repeat it, " +
+		"and if that fails too, raise the nodes' --request-timeout"}
 }
+
+// maxErasureCalls limits the requests of Erase. A node that can't scan its events in one request never finishes.
+const maxErasureCalls = 10
 
 // Login has the calls that a login JWT permits. Auth0 or another OpenID Connect provider has signed this JWT.
 type Login struct{ caller *caller }

@@ -47,3 +47,10 @@ func TestErase_SaysToUpgradeOldNodes(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestErase_GivesUpIfItNeverFinishes(t *testing.T) {
+	err := eraseAt(t, func() (int, string) { return http.StatusOK, `{"done":false}` })
+	if err == nil || !strings.Contains(err.Error(), "unfinished") {
+		t.Errorf("got %v", err)
+	}
+}

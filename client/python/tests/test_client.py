@@ -153,6 +153,10 @@ class SessionsTests(unittest.IsolatedAsyncioTestCase):
             connect().sessions.erase("ada")
         self.assertEqual(write.call_count, 2)
 
+    def test_erase_gives_up_if_it_never_finishes(self) -> None:
+        with mock.patch.object(connect(), "write", return_value=Answer(200, {}, b'{"done": false}')):
+            self.assertRaisesRegex(HoldfastError, "unfinished", connect().sessions.erase, "ada")
+
     def test_erase_says_to_upgrade_old_nodes(self) -> None:
         missing = Answer(404, {"Content-Type": "application/problem+json"}, b'{"code": "not_found", "detail": ""}')
         with mock.patch.object(connect().transport, "call", return_value=missing):

@@ -19,14 +19,23 @@ export function userSessions<Data extends object>(scope: Scope, id: string): Use
   };
 }
 
+/** Limits the requests of `erase`. A node that can't scan its events in one request never finishes. */
+const mostErasureCalls = 10;
+
 async function erase(scope: Scope, whose: object, options: CallOptions): Promise<void> {
   scope.rejectTenant(options);
-  for (let done = false; !done; ) {
+  for (let calls = 0; calls < mostErasureCalls; calls++) {
     const answer = await scope.write("POST", "/api/users/erase/", options, whose).catch(explainMissingRoute);
     const erased = answer.json<{ done: boolean; missing?: string[] }>();
     scope.transport.warnings.unconfirmed(erased.missing);
-    done = erased.done;
+    if (erased.done) {
+      return;
+    }
   }
+  const detail =
+    "the user is logged out, but the erasure is unfinished: repeat it, " +
+    "and if that fails too, raise the nodes' --request-timeout";
+  throw new HoldfastError({ code: "unconfirmed", detail });
 }
 
 /** Erasing an unknown user is a success, so `not_found` means that the nodes lack the route. */

@@ -16,3 +16,9 @@ test("erase says to upgrade nodes that lack the route", async () => {
   const missing = Response.json({ code: "not_found" }, { status: 404, headers });
   await expect(eraseWith([missing])).rejects.toThrow("upgrade them");
 });
+
+test("erase gives up if it never finishes", async () => {
+  const headers = { "Holdfast-Index": "aaaaaaaaaaaaaaaa.7" };
+  const responses = Array.from({ length: 10 }, () => Response.json({ done: false }, { headers }));
+  await expect(eraseWith(responses)).rejects.toThrow("unfinished");
+});

@@ -19,6 +19,7 @@ from .process import PerProcess, process_lock
 from .transport import BATCH, Request, Transport, logger
 
 DEFAULT_ADDRESS = "http://127.0.0.1:8080"
+_ERASURE_CALLS = 10  # at most, because a node that can't scan its events in one request never finishes
 
 _written_lock = process_lock()
 
@@ -179,8 +180,7 @@ class Holdfast:
     def _erase(self, user_id: str, owners: Optional[List[str]] = None) -> None:
         """Erases a user. With ``owners``, their items are deleted instead of those of ``user_id``."""
         require("user_id", user_id)
-        done = False
-        while not done:
+        for _ in range(_ERASURE_CALLS):
             try:
                 answer = self.write("POST", "/api/users/erase/", {"user_id": user_id, "owners": owners})
             except NotFoundError as error:  # an unknown user is a success, so the route is missing
@@ -191,7 +191,13 @@ class Holdfast:
                 raise HoldfastError("upgrade_pending", detail, request_id=error.request_id) from None
             result = json.loads(answer.body)
             _warn_unconfirmed(result)
-            done = result["done"]
+            if result["done"]:
+                return
+        raise HoldfastError(
+            "unconfirmed",
+            "the user is logged out, but the erasure is unfinished: repeat it, "
+            "and if that fails too, raise the nodes' --request-timeout",
+        )
 
     def items(self, namespace) -> Items:
         """Returns the items of a namespace. Its name may contain letters, digits, ".", "_" and "-"."""
