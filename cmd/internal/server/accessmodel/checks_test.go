@@ -92,7 +92,8 @@ func (h *history) checkContent(x *exchange, text string) {
 			continue // checkSessions deals with sessions that the model doesn't know
 		}
 		s := h.model.sessions[at]
-		stepsUp := x.op.id == "stepUpSession" && s == c.own()                           // the token shows its session, whatever the JWT's tenant
+		// A step-up shows the token's session, whatever the JWT's tenant.
+		stepsUp := x.op.id == "stepUpSession" && s == c.own()
 		if !c.reaches(s) && !stepsUp || x.replay && c.tokenGood(replicationLag) == no { // a repetition reads the session
 			h.fatalf("%s reveals %s", x, s)
 		}
