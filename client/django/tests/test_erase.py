@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import re
+from itertools import product
 from pathlib import Path
 from types import ModuleType
 from typing import Any
 
-from django.contrib.auth import get_user_model, logout
+from django.contrib.auth import get_user_model, login, logout
+from django.http import HttpRequest, HttpResponse
 from django.shortcuts import redirect
 from django.test import Client, RequestFactory, TestCase, override_settings
 from django.urls import path
@@ -89,6 +91,30 @@ class EraseTests(TestCase):
         request.user_session = acting
         self.assertRaises(ImpersonatedError, SessionService.erase, ada, request=request)
         self.assertIsNotNone(SessionService.get_session(acting.token))
+
+    def test_a_view_can_erase_its_own_user_without_a_logout(self) -> None:
+        def view(request: HttpRequest, script: str) -> HttpResponse:
+            user = get_user_model().objects.get(pk=request.user.pk)
+            steps = {
+                "write": lambda: request.session.update({"notice": "Goodbye"}),
+                "erase": lambda: SessionService.erase(user, request=request),
+                "logout": lambda: logout(request),
+                "login": lambda: login(request, user),
+            }
+            for step in script.split("-"):
+                steps[step]()
+            return HttpResponse()
+
+        urls: Any = ModuleType("urls")
+        urls.urlpatterns = [path("<script>/", view)]
+        scripts = ("erase", "write-erase", "erase-write", "erase-logout-login-write")
+        for case in product(scripts, (False, True), (False, True)):
+            script, links, always = case
+            with self.subTest(case), configured(LINK_SESSIONS=links), self.settings(SESSION_SAVE_EVERY_REQUEST=always):
+                browser = log_in(new_user(f"closing {case}"))
+                with override_settings(ROOT_URLCONF=urls):
+                    self.assertEqual(browser.post(f"/{script}/").status_code, 200)
+                self.assertEqual(logged_in(browser), ["login" in script])
 
     def test_the_manuals_view_closes_an_account(self) -> None:
         manual = (Path(__file__).parents[3] / "docs" / "personal-data.md").read_text()

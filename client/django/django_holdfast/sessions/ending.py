@@ -12,7 +12,7 @@ from time import monotonic
 from typing import Collection
 
 OLD_ID = "old-id:"  # before the ID of a linked session that has ended because this request changed its user's ID
-DELETED = "deleted:"  # before the primary key of a user whom this request has deleted
+DELETED = "deleted:"  # before the primary key of a user whom this request has deleted or erased
 _REMEMBERED = 1000  # entries per thread or task
 
 _ended: ContextVar[deque[tuple[str, float]]] = ContextVar("ended")
