@@ -1286,7 +1286,8 @@ paths:
 
         With tenant keys, the request fails with 409 `change_refused`, before any change, in two cases:
 
-        - Some of those items could be another person's. Delete the user's items by their owner first, or ask an operator.
+        - Some of those items could be another person's. Delete the user's items by their owner first, but only in namespaces that
+          no other app uses. If the request fails again, ask an operator.
         - A node doesn't respond, and its keys file could change whose the data is. Retry when the node is back.
       x-codeSamples:
         - lang: Shell

@@ -103,6 +103,19 @@ func TestEraseByApp_LeavesNamespacesOfTheTenantsOtherKeys(t *testing.T) {
 	}
 }
 
+// Deleting by owner in a shared namespace would also delete the other app's items.
+func TestEraseByApp_RemedySparesSharedNamespaces(t *testing.T) {
+	t.Parallel()
+	n := startLoneNode(t)
+	shop := n.appKey("shop", "--tenant shop --namespaces carts")
+	blog := n.appKey("blog", "--tenant blog --namespaces carts")
+	n.putOwned(blog, "/api/items/carts/k/", "ada")
+	n.eraseByApp(shop, `{"user_id":"ada"}`, http.StatusConflict, "only in namespaces that no other app uses")
+	if !n.hasItem("/api/items/carts/k/") {
+		t.Error("the other app's item is gone")
+	}
+}
+
 func TestEraseByApp_WorksOrSaysToRetryWhileAMemberIsDown(t *testing.T) {
 	t.Parallel()
 	c := nodetest.NewCluster(t, 3)
