@@ -2,6 +2,7 @@
 
 import json
 import pickle
+import re
 import time
 import unittest
 from io import StringIO
@@ -17,14 +18,18 @@ from django.contrib.sessions.exceptions import SessionInterrupted
 from django.core.checks import run_checks
 from django.core.management import CommandError, call_command
 from django.http import HttpRequest, HttpResponse
+from django.template import Context, Engine
 from django.test import Client, RequestFactory, TestCase, override_settings
 
 from django_holdfast import sessions
 from django_holdfast.client import Holdfast, Items
 from django_holdfast._site.conf import get_holdfast
+from django_holdfast._token_sessions import operations
 from django_holdfast.middleware import SessionMiddleware
+from django_holdfast.models import UserSession
 from django_holdfast.services import SessionService
 
+from .cluster import ROOT
 from .runner import ClusterRunner, new_user
 from .test_cache import requests
 from .test_sessions import elsewhere
@@ -374,6 +379,25 @@ class LinkTests(TestCase):
         self.assertIsNone(listed.created_at)
         self.assertIsNotNone(listed.last_active_at)
         self.assertEqual(self.event_types(), ["created"])
+
+    def test_a_jobs_save_of_a_migrated_login_is_not_listed_as_its_last_use(self) -> None:
+        with linking(False):
+            imported = self.log_in().session
+            del imported[sessions.LOGIN]
+            imported.save()
+        imported.save()  # links the login
+        time.sleep(0.05)
+        imported.save()  # as when holdfast_adopt updates the profile
+        with mock.patch.object(operations, "_NEAR_LINK", 0.01):
+            (listed,) = SessionService.get_active_sessions(self.user)
+        self.assertIsNone(listed.last_active_at)
+
+    def test_the_guides_list_names_an_unlinked_login_by_its_user_agent(self) -> None:
+        (page,) = re.findall(r'(?s)DEVICES = """(.*?)"""', (ROOT / "docs/django.md").read_text())
+        with linking(False):
+            self.log_in()
+            devices = [*SessionService.get_active_sessions(self.user), UserSession(id="migrated")]
+        self.assertRegex(Engine().from_string(page).render(Context({"devices": devices})), "(?s)phone.*Unknown device")
 
     def test_a_save_by_somebody_else_keeps_the_device(self) -> None:
         browser, staff, copies = self.log_in(), Client(), []

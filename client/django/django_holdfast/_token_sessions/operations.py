@@ -22,6 +22,7 @@ from . import imported, passwords
 TOKEN = re.compile(r"hfs_[\w-]{1,100}\.[\w-]{1,100}", re.ASCII)
 
 _DJANGOS_ID = re.compile(r"[0-9a-f]{64}")
+_NEAR_LINK = 10  # seconds by which a time may differ from that in a session's ID, and still be that of the link
 
 
 def cluster() -> Sessions[UserSession]:
@@ -120,8 +121,8 @@ def _drop_times_of_import(session: UserSession, has_login_time: bool) -> None:
     """Removes the times of a linked login that only say when it was imported or adopted."""
     linked = int(session.id.replace("-", "")[:12], 16) / 1000  # a UUID of version 7 begins with its time
     has_device = session.device["ip"] or session.device["user_agent"]
-    was_adopted = abs(session.created_at.timestamp() - linked) >= 10 or not has_device
-    if was_adopted and abs(session.last_active_at.timestamp() - linked) < 10:
+    was_adopted = abs(session.created_at.timestamp() - linked) >= _NEAR_LINK
+    if not has_device or was_adopted and abs(session.last_active_at.timestamp() - linked) < _NEAR_LINK:
         session.last_active_at = None
     if not has_login_time:
         session.created_at = None
