@@ -1111,7 +1111,7 @@ paths:
                       properties:
                         user_id: {type: string, description: "The user's ID."}
                         sessions: {type: integer, minimum: 0, description: Live sessions. They may include some that have just expired. 0 only with `whole`.}
-                        last_login: {type: string, format: date-time, description: When the newest session began. Absent without live sessions.}
+                        last_login: {type: string, format: date-time, description: "When the newest session began. Absent without live sessions, or if that session may be a migrated login."}
                   next: {type: string, description: "Pass it with the next request to get the next page."}
         default: {$ref: "#/components/responses/Problem"}
   /api/people/:

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/fsm/machine"
@@ -94,26 +95,41 @@ func (l *userLister) add(v *machine.View, id string, account []byte) error {
 		user.Sessions = 0
 	}
 	var fault error
+	var newest session.ID
 	prefix := format.UserPrefix(id)
 	err = v.Scan(prefix, format.PrefixEnd(prefix), func(key, _ []byte) bool {
 		read++
-		newest := format.TailComplement(key)
+		next := format.TailComplement(key)
 		if l.want.TenantID == "" {
-			user.LastLogin = newest.Time()
+			newest = next
 			return false
 		}
 		var there bool
-		if there, fault = inTenant(v, l.want.TenantID, newest); there {
+		if there, fault = inTenant(v, l.want.TenantID, next); there {
 			user.Sessions++
-			user.LastLogin = max(user.LastLogin, newest.Time())
+			newest = cmp.Or(newest, next)
 		}
 		return fault == nil && read < maxCounted
 	})
+	if fault == nil && !newest.IsZero() {
+		user.LastLogin, fault = loginTime(v, newest)
+		l.spend(0, lookupCost)
+	}
 	l.spend(read, read*lookupCost)
 	if user.Sessions > 0 || hasHistory {
 		l.page.Users = append(l.page.Users, user)
 	}
 	return cmp.Or(err, fault)
+}
+
+// loginTime returns when a session began, or 0 for a linked login that may have been imported: it had no address at
+// first, or its item is older than its session.
+func loginTime(v *machine.View, id session.ID) (session.Time, error) {
+	rec, there, err := v.Session(id)
+	if there && rec.Linked() && (rec.Device.FirstIP == "" || id.Time().Sub(rec.CreatedAt) >= 10*time.Second) {
+		return 0, nil
+	}
+	return id.Time(), err
 }
 
 // inTenant reports whether a session is in a tenant, which may be session.NoTenant.

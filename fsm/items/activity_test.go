@@ -144,3 +144,22 @@ func TestPut_AnotherUsersLoginIsNotSuspicious(t *testing.T) {
 	m.MustPut(put)
 	wantEvents(t, m, "created", "revoked replaced", "created")
 }
+
+func TestListUsers_OmitsTheLastLoginOfAnImport(t *testing.T) {
+	m := NewMember(t)
+	m.MustPut(ownedBy("adopted", "adopted"))
+	m.MustPut(ownedBy("saved", "saved"))
+	must.Get(m.LinkItem(t.Context(), AboutItem("adopted"), session.ItemLogin{}))(t)
+	m.Log.Advance(time.Minute)
+	for _, user := range []string{"new", "saved"} {
+		put := loginOf(user, user)
+		put.Actor.Client = owner
+		m.MustPut(put)
+	}
+	for _, tenant := range []string{"", session.NoTenant} {
+		users := must.Get(m.ListUsers(t.Context(), session.ListUsers{TenantID: tenant}))(t).Users
+		if len(users) != 3 || users[0].LastLogin != 0 || users[1].LastLogin == 0 || users[2].LastLogin != 0 {
+			t.Errorf("the users of tenant %q are %+v", tenant, users)
+		}
+	}
+}

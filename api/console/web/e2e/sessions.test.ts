@@ -104,6 +104,15 @@ inChromium('sessions on three real nodes', () => {
     await staff.leave()
   })
 
+  test('a search shows no time for a migrated login, and knows that it is live', async () => {
+    const headers = { Authorization: `Bearer ${cluster.service}`, 'Holdfast-Owner': 'moved-mia', 'Holdfast-Ttl': '600' }
+    await fetch(`${first.address}/api/items/old/mia/`, { method: 'PUT', headers, body: 'login' })
+    await fetch(`${first.address}/api/items/old/mia/link/`, { method: 'POST', headers: { Authorization: headers.Authorization } })
+    const staff = await arrive('/sessions?q=moved-m')
+    await staff.page.getByRole('row', { name: 'moved-mia Unknown' }).waitFor()
+    await staff.leave()
+  })
+
   test('an address without an exact match says so', async () => {
     const body = { user_id: 'd2', email: 'deedee@acme.test' }
     await ask(first, '/api/sessions/create/', { key: cluster.service, body })

@@ -9,7 +9,8 @@ test.each([
   ['a new login', 'sess', '192.0.2.1', '192.0.2.1', 0, 0, true, true],
   ['an import', 'sess', null, null, 0, 0, false, false],
   ['an import and a page', 'sess', null, '192.0.2.1', -3600, 60, false, true],
-  ['an adoption with its device', 'sess', '192.0.2.1', '192.0.2.1', -3600, 0, true, false],
+  ['an adoption with its device', 'sess', '192.0.2.1', '192.0.2.1', -3600, 0, false, false],
+  ['an import that a save linked', 'sess', '192.0.2.1', '192.0.2.1', -3600, 60, false, true],
   ['a save without a device', 'sess', null, null, 0, 60, false, true],
 ])('no time of an import is shown: %s', (_, store, first_ip, ip, created, active, hasLogin, hasUse) => {
   const times = { created_at: afterLink(created), last_active_at: afterLink(active) }

@@ -11,7 +11,7 @@ import (
 // loginTime returns when the user logged in, or "" for a linked login that Holdfast hasn't seen begin, as after an
 // import.
 func (s *sessionView) loginTime() string {
-	if s.Store != "" && s.Device.FirstIP == "" {
+	if s.Store != "" && (s.Device.FirstIP == "" || !s.isNearLink(s.CreatedAt)) {
 		return ""
 	}
 	return s.CreatedAt.Format(output.TimeFormat)

@@ -38,16 +38,18 @@ export const nameOf = (device: Device): string => (device.label ? legible(device
 
 export const deviceName = ({ device }: Session): string => nameOf(device)
 
+/** Reports whether a time is about that of a session's ID. A UUID of version 7 begins with its time. */
+const isNearLink = (id: string, time: string): boolean =>
+  Math.abs(Date.parse(time) - parseInt(id.replace('-', '').slice(0, 12), 16)) < 10_000
+
 /** When the user logged in. It's undefined for a linked login that Holdfast hasn't seen begin, as after an import. */
-export const loginTime = ({ store, device, created_at }: Session): string | undefined =>
-  store && !device.first_ip ? undefined : created_at
+export const loginTime = ({ id, store, device, created_at }: Session): string | undefined =>
+  store && !(device.first_ip && isNearLink(id, created_at)) ? undefined : created_at
 
 /** When a session was last used. It's undefined if the only activity of a linked login was its adoption. */
 export function lastUseTime({ id, store, device, created_at, last_active_at }: Session): string | undefined {
-  const linked = parseInt(id.replace('-', '').slice(0, 12), 16) // a UUID of version 7 begins with its time
-  const isNearLink = (time: string): boolean => Math.abs(Date.parse(time) - linked) < 10_000
-  const wasAdopted = !isNearLink(created_at) || !(device.ip || device.user_agent)
-  return store && wasAdopted && isNearLink(last_active_at) ? undefined : last_active_at
+  const wasAdopted = !isNearLink(id, created_at) || !(device.ip || device.user_agent)
+  return store && wasAdopted && isNearLink(id, last_active_at) ? undefined : last_active_at
 }
 
 /** The address of a device, and that of the login if it was another one. */

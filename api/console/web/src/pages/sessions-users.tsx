@@ -22,11 +22,16 @@ interface Match {
   profiles: Profile[]
   /** The last login that is still live. */
   at?: string
-  /** The number of live sessions. */
+  /** The number of live sessions. It's undefined if there are some, but they weren't counted. */
   live?: number
 }
 
 const listedMatch = (user: string, listed: Listed): Match => ({ person: personOf(user, listed), profiles: [listed], live: listed.sessions })
+
+function withoutTime(live: number | undefined): string {
+  if (live === undefined) return 'Unknown'
+  return live ? plural(live, 'live session') : 'no live session'
+}
 
 function People({ of: matches }: { of: Match[] }) {
   return (
@@ -37,7 +42,7 @@ function People({ of: matches }: { of: Match[] }) {
         {
           title: matches.some(({ at }) => at) || !matches.some(({ live }) => live) ? 'Last login' : 'Sessions',
           kind: 'short',
-          cell: ({ at, live }) => (at ? <Ago at={at} /> : <span class="dim">{live ? plural(live, 'live session') : 'no live session'}</span>),
+          cell: ({ at, live }) => (at ? <Ago at={at} /> : <span class="dim">{withoutTime(live)}</span>),
         },
       ]}
     />
@@ -71,8 +76,8 @@ async function lookUp(text: string, signal: AbortSignal) {
     listSessions({ user: text }, { limit: 20 }, signal), listUsers(id, { whole: true, limit: 20 }, signal), listUsers(id, { limit: 50 }, signal), listTenants(id, signal),
     listPeople(text, signal),
   ])
-  const last_login = own.sessions[0] && loginTime(own.sessions[0])
-  const exact = own.sessions.length > 0 || own.item_namespaces ? [{ user_id: text, last_login }] : []
+  // If the user has sessions, they supply the match.
+  const exact = own.sessions.length > 0 || own.item_namespaces ? [{ user_id: text, sessions: 0, last_login: undefined }] : []
   return { users: [...exact, ...whole.users, ...begun.users], sessions: own.sessions, tenants, people }
 }
 
@@ -101,8 +106,8 @@ export function Matches({ text }: { text: string }) {
   for (const listed of indexed.data?.people ?? []) {
     if (!byID.get(text)?.some(({ person }) => person.tenant === tenantOf(listed))) add(listedMatch(text, listed))
   }
-  for (const { user_id: user, last_login: at } of indexed.data?.users ?? []) {
-    if (byID.get(user)?.length === 0) add({ person: { user }, profiles: [], at })
+  for (const { user_id: user, last_login: at, sessions: live } of indexed.data?.users ?? []) {
+    if (byID.get(user)?.length === 0) add({ person: { user }, profiles: [], at, live })
   }
 
   // Anybody can choose an address as their name.

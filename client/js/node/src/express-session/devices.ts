@@ -151,10 +151,12 @@ function detailsOf(login: Session | undefined): Partial<Device> {
   if (!login) {
     return {};
   }
-  const { device, created_at, last_active_at, expires_at } = login;
+  const { id, device, created_at, last_active_at, expires_at } = login;
   // Without a device, a time only says when the login was imported or adopted.
   const wasSeen = device.ip || device.user_agent;
-  return { device, ...(device.first_ip && { created_at }), ...(wasSeen && { last_active_at }), expires_at };
+  // A save that links an older item brings a device too. The id, a UUID of version 7, begins with the time of the link.
+  const hasBegunHere = device.first_ip && parseInt(id.replace("-", "").slice(0, 12), 16) - Date.parse(created_at) < 10_000;
+  return { device, ...(hasBegunHere && { created_at }), ...(wasSeen && { last_active_at }), expires_at };
 }
 
 /** Returns the name under which a request's session is stored. */

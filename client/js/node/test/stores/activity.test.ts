@@ -8,7 +8,7 @@ import expressSession from "express-session";
 import fastify from "fastify";
 import { once } from "node:events";
 import type { AddressInfo } from "node:net";
-import { beforeEach, expect, onTestFinished, test } from "vitest";
+import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { Browser } from "./browser.js";
 import { OldStore } from "./old-store.js";
 
@@ -108,4 +108,21 @@ test("during a move, a page is activity, but sync isn't, and its time isn't show
   const [visited] = JSON.parse(await page(browser, `${url}/devices`, "laptop"));
   expect(visited).toMatchObject({ device: { user_agent: "laptop" }, last_active_at: expect.any(String) });
   expect(visited.created_at).toBeUndefined();
+});
+
+test("an import's time isn't shown after a page's save has linked the login", async () => {
+  const [store, browser] = [open(), new Browser()];
+  const url = await serveExpress(store);
+  await page(browser, `${url}/login`, "phone");
+  const listed = async (): Promise<unknown> => JSON.parse(await page(browser, `${url}/devices`, "phone"))[0].created_at;
+  expect(await listed()).toBeDefined();
+
+  // A node dates an adopted login by its item, and takes the first address from the save.
+  const { fetch } = twin;
+  vi.spyOn(twin, "fetch").mockImplementation(async (...call) => {
+    const response = await fetch(...call);
+    const older = async (): Promise<string> => (await response.text()).replaceAll(/(?<="created_at":")\d{4}/g, "2020");
+    return String(call[0]).includes("/sessions/") ? new Response(await older(), response) : response;
+  });
+  expect(await listed()).toBeUndefined();
 });
