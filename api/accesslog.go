@@ -14,7 +14,7 @@ import (
 // secretText matches tokens, keys and JWTs, whole or truncated, that a caller has put into a path by mistake. It looks
 // for their prefixes, and for 40 or more base64url characters in a row, which no path of this API has. A key from Render
 // is in standard base64, so it may contain slashes.
-var secretText = regexp.MustCompile(`(?i:hf[skorp]_)(?:(?:[A-Za-z\d+/]|%2[BbFf]){43})?[^/]*|[\w-]{40,}(\.[\w-]*)*`)
+var secretText = regexp.MustCompile(`(?i:hf[skorpb]_)(?:(?:[A-Za-z\d+/]|%2[BbFf]){43})?[^/]*|[\w-]{40,}(\.[\w-]*)*`)
 
 // maxLoggedPath limits the length of a path in a log line.
 const maxLoggedPath = 512
@@ -27,11 +27,11 @@ const maxFailuresLogged = 100
 // with a status below 500, and streams beyond the node's limit. It also drops the failures above
 // maxFailuresLogged, and adds their number to its next line as "suppressed".
 //
-// Every request of operators and support staff is also logged as "audit", except for successful
+// Every request of operators, support staff, and backup jobs is also logged as "audit", except for successful
 // reads of the cluster's state by the console, which repeats them every few seconds. The values of parameters and headers are
 // never logged, because both may contain secrets.
 func (s *Server) writeAccessLog(c *request.Call) {
-	if (c.IsOperator() || c.IsSupport()) && !polls(c) {
+	if (c.IsOperator() || c.IsSupport() || c.IsBackupJob()) && !polls(c) {
 		s.log.LogAttrs(context.Background(), slog.LevelInfo, "audit", s.logAttributes(c)...)
 	}
 	if s.cfg.AccessLog != AccessLogAll {

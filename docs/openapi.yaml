@@ -15,6 +15,7 @@ info:
     | Service key | `Authorization: Bearer hfk_…`, plus `Holdfast-Session: hfs_…` to act for one session | Backends |
     | Operator key | `Authorization: Bearer hfo_…` | People and tools that run the cluster; it also does everything a service key does |
     | Support key | `Authorization: Bearer hfp_…` | Support staff |
+    | Backup key | `Authorization: Bearer hfb_…` | Jobs that save, list, and download backups |
 
     A request acts with one credential, and `Authorization` takes precedence. The cookie counts only if `Authorization` is missing or has
     another scheme, with two exceptions: next to a login JWT, it names the session that a login replaces or a step-up renews. Cookies
@@ -2697,7 +2698,7 @@ paths:
       tags: [backups]
       summary: Download a new backup.
       description: |
-        Needs an operator key. The backup is a consistent copy at the index in the response's header, with every write that was acknowledged
+        Needs a backup or operator key. The backup is a consistent copy at the index in the response's header, with every write that was acknowledged
         before the call. It contains no tokens. It ends with its own SHA-256, so you can detect an incomplete download.
 
         The response begins once the backup is complete, which takes longer for more data. After that, the client may pause for up to 30
@@ -2736,7 +2737,8 @@ paths:
 
         **If the cluster has never had a session**, `sessions` must be `all` or `none`. With `all`, every unexpired session is restored with its token,
         **even if its user has logged out since the backup**. With `none`, only the times of "log out everywhere" are restored, and everyone
-        must log in again.
+        must log in again. With `keys=all`, the backup's API keys return after the sessions, **even those revoked since the backup**. You can add
+        it by repeating a finished restore. A key that this cluster has revoked stays revoked.
 
         The cluster keeps serving requests during the restore. Afterward it has a new cluster ID, so an earlier `Holdfast-Index` has no effect.
         The restore stops waiting for a node that falls two seconds behind. That node may respond with 503 `stale_node` until it catches up.
@@ -2750,6 +2752,7 @@ paths:
       security: [{bearer: []}]
       parameters:
         - {name: sessions, in: query, schema: {type: string, enum: [all, none, revert]}}
+        - {name: keys, in: query, schema: {type: string, enum: [all]}, description: "Needs `sessions=all` or `none`, and a backup from feature level 12 or later."}
       requestBody:
         required: true
         content:
@@ -2783,6 +2786,19 @@ paths:
                       restored: {type: integer, minimum: 0, description: "Changed to their state in the backup."}
                       skipped_dead: {type: integer, minimum: 0, description: "Not restored, because they have expired or were deleted."}
                       unchanged: {type: integer, minimum: 0, description: "Already as in the backup."}
+                  skipped_events: {type: integer, minimum: 1, description: "The backup's events, including login histories. No restore brings them back."}
+                  keys:
+                    type: array
+                    description: The API keys that were valid in the backup.
+                    items:
+                      type: object
+                      required: [name, role, state]
+                      additionalProperties: false
+                      properties:
+                        name: {type: string, description: "Its name in the backup."}
+                        role: {type: string, description: "Its role."}
+                        state: {type: string, enum: [valid, revoked, missing], description: "What this cluster knows about it now."}
+                        renamed_to: {type: string, description: "Its name in this cluster, if that differs."}
                   index: {type: integer, minimum: 1, description: "The log index of the change."}
                   cluster: {type: string, pattern: "^[0-9a-f]{16}$", description: "The cluster's ID."}
                   took_ms: {type: integer, minimum: 0, description: "How long it took."}
@@ -2824,7 +2840,7 @@ paths:
       summary: Create an API key.
       description: |
         Needs an operator key. The client generates the key: its role's prefix (`hfk_` for `service`, `hfo_` for `operator`, `hfp_` for
-        `support`, `hfr_` for `redis`), followed by 32 random bytes in unpadded base64url. It sends only the key's SHA-256, so it can safely
+        `support`, `hfr_` for `redis`, `hfb_` for `backup`), followed by 32 random bytes in unpadded base64url. It sends only the key's SHA-256, so it can safely
         retry. A cluster can have 4,096 valid keys, each with its own name.
 
         The response is 409 `change_refused` if the key was revoked, because a revoked key never becomes valid again. The same goes for a service
@@ -2849,7 +2865,7 @@ paths:
               additionalProperties: false
               properties:
                 name: {type: string, pattern: "^[A-Za-z0-9._-]{1,64}$"}
-                role: {type: string, enum: [service, operator, support, redis]}
+                role: {type: string, enum: [service, operator, support, redis, backup]}
                 sha256: {type: string, pattern: "^[0-9A-Fa-f]{64}$", description: "The SHA-256 hash, in hexadecimal."}
                 tenant: {type: string, description: Limits a service key to the sessions of this tenant. An empty string sets no limit.}
                 no_tenant: {type: boolean, description: "Limits a service key to the sessions without a tenant. It can't be combined with `tenant`."}
@@ -2916,7 +2932,7 @@ paths:
       tags: [backups]
       summary: List stored backups.
       description: |
-        Needs an operator key. Members write backups to their `--snapshot-dir`, on a `--snapshot-schedule` and on demand. The list has each
+        Needs a backup or operator key. Members write backups to their `--snapshot-dir`, on a `--snapshot-schedule` and on demand. The list has each
         member's newest 1,000 backups, newest first. It needs no leader.
       x-codeSamples:
         - lang: Shell
@@ -3007,7 +3023,7 @@ paths:
       tags: [backups]
       summary: Verify a stored backup.
       description: |
-        Needs an operator key. The member reads and verifies the whole backup, and reports what it contains. That takes at most 10 minutes,
+        Needs a backup or operator key. The member reads and verifies the whole backup, and reports what it contains. That takes at most 10 minutes,
         and stops if the client disconnects. A member reads two backups at a time; further calls get 503 `overloaded`. The member
         remembers damage until a later verification passes. If it can't read the file, the response is 404, and nothing is remembered.
       x-codeSamples:
@@ -3055,7 +3071,7 @@ paths:
       tags: [backups]
       summary: Download a stored backup.
       description: |
-        Needs an operator key. Any node streams the file from the member that has it. An encrypted backup stays encrypted.
+        Needs a backup or operator key. Any node streams the file from the member that has it. An encrypted backup stays encrypted.
         A backup that is listed as `damaged` gets 404.
       x-codeSamples:
         - lang: Shell
@@ -3545,7 +3561,7 @@ components:
     bearer:
       type: http
       scheme: bearer
-      description: A login JWT (signed with RSA, ECDSA, or EdDSA), a service key `hfk_…`, an operator key `hfo_…`, which also permits everything that a service key does, or a support key `hfp_…`.
+      description: A login JWT (signed with RSA, ECDSA, or EdDSA), a service key `hfk_…`, an operator key `hfo_…`, which also permits everything that a service key does, a support key `hfp_…`, or a backup key `hfb_…`.
     clusterKey:
       type: apiKey
       in: header
@@ -3707,7 +3723,7 @@ components:
       additionalProperties: false
       properties:
         name: {type: string}
-        role: {type: string, enum: [service, operator, support, redis]}
+        role: {type: string, enum: [service, operator, support, redis, backup]}
         sha256: {type: string, pattern: "^[0-9a-f]{64}$", description: "The SHA-256 hash, in hexadecimal."}
         created: {type: string, format: date-time}
         last_used: {type: string, format: date-time, description: "The hour in which the key was last used; missing if it is not known."}

@@ -28,6 +28,7 @@ var newLogs = map[string]func(entries int) []Entry{
 	"log-confirm.v1.hex":    confirmations,
 	"log-namesakes.v1.hex":  namesakes,
 	"log-issuedat.v1.hex":   datedLogins,
+	"log-restorekey.v1.hex": restoredKeys,
 	"log-access.v1.hex":     func(n int) []Entry { return chosen(17, 30_000).access(2 * n) },
 	"log-sweep.v3.hex":      func(n int) []Entry { return chosen(18, 30_000).retention(2 * n) },
 }
@@ -282,6 +283,33 @@ func datedLogins(n int) []Entry {
 			}
 			add(format.CmdLogout, 3, Service(), &logout)
 		}
+	}
+	return entries
+}
+
+// restoredKeys returns a log in which keys are restored too early, twice, with taken names, and after their revocation.
+func restoredKeys(n int) []Entry {
+	entries := []Entry{{Stamp: Midnight}}
+	add := func(what format.CommandType, body format.CommandBody) {
+		command := format.EncodeCommand(format.Envelope{Type: what}, body)
+		entries = append(entries, Entry{Stamp: Midnight.Add(time.Duration(len(entries)) * time.Second), Commands: [][]byte{command}})
+	}
+	id := format.RestoreID{1}
+	restore := func(hash int, revoked session.Time) {
+		key := session.StoredKey{Name: "app", Role: "service", TenantID: "acme", Created: Midnight, Revoked: revoked}
+		add(format.CmdRestoreKey, &format.RestoreKeyBody{Restore: id, ArchivedKey: format.ArchivedKey{Hash: KeyHash(hash), Key: key}})
+	}
+	add(format.CmdLevel, &format.LevelBody{Level: format.LevelKeyBackups})
+	add(format.CmdCreateKey, &format.CreateKeyBody{Hash: KeyHash(0), Key: session.StoredKey{Name: "app", Role: "operator"}})
+	add(format.CmdRestore, &format.RestoreBeginBody{ID: id, Mode: uint8(format.RestoreAll), Size: 1000})
+	restore(1, 0)
+	add(format.CmdRestored, &format.RestoreEndBody{ID: id, Cluster: 7})
+	for hash := 0; len(entries) < n; hash++ {
+		if hash%3 == 2 {
+			add(format.CmdRevokeKey, &format.RevokeKeyBody{Hash: KeyHash(hash), Force: true})
+		}
+		restore(hash, session.Time(hash%4/3)*Midnight)
+		restore(hash, 0)
 	}
 	return entries
 }

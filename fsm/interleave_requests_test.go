@@ -147,7 +147,7 @@ var requestKinds = map[string]func(context.Context, *arguments){
 	},
 	"restore": func(ctx context.Context, a *arguments) {
 		if a.rarely {
-			_, _ = a.Restore(ctx, bytes.NewReader(a.archive), "revert")
+			_, _ = a.Restore(ctx, bytes.NewReader(a.archive), session.Restore{Sessions: "revert"})
 		}
 	},
 	"put linked item": func(ctx context.Context, a *arguments) {

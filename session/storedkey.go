@@ -3,6 +3,7 @@ package session
 import (
 	"maps"
 	"slices"
+	"strconv"
 	"time"
 )
 
@@ -10,13 +11,19 @@ const (
 	// MaxStoredKeys limits the valid keys that the cluster stores. Revoked ones do not count, so
 	// that a key can always be revoked.
 	MaxStoredKeys = 4096
+	// MaxKeyNameBytes limits the name of a key.
+	MaxKeyNameBytes = 64
 	// KeyUseKept is how long the cluster remembers the last use of a key that it does not store
 	// itself, because a keys file has it.
 	KeyUseKept = 400 * 24 * time.Hour
 )
 
-// RoleOperator is the role of keys that manage the cluster.
-const RoleOperator = "operator"
+const (
+	// RoleOperator is the role of keys that manage the cluster.
+	RoleOperator = "operator"
+	// RoleBackup is the role of keys that only fetch backups.
+	RoleBackup = "backup"
+)
 
 // KeyHash is the SHA-256 of the text of a key. It identifies the key, but cannot be used as one.
 type KeyHash [32]byte
@@ -58,6 +65,27 @@ type StoredKeys struct {
 // Decisions returns how often the cluster has created or revoked a key. While it is 0, keys files
 // alone decide which keys are valid.
 func (s *StoredKeys) Decisions() int { return s.decisions }
+
+// ValidNames returns the names of the valid keys, in no order.
+func (s *StoredKeys) ValidNames() (names []string) {
+	for _, k := range s.ByHash {
+		if k.Valid() {
+			names = append(names, k.Name)
+		}
+	}
+	return names
+}
+
+// UnusedKeyName returns a name that isn't taken: the wanted one, or else that one with the suffix -2, -3, and so on.
+// The state machine stores the result, so it must not change.
+func UnusedKeyName(wanted string, taken []string) string {
+	name := wanted
+	for n := 2; slices.Contains(taken, name); n++ {
+		suffix := "-" + strconv.Itoa(n)
+		name = wanted[:min(len(wanted), MaxKeyNameBytes-len(suffix))] + suffix
+	}
+	return name
+}
 
 // Clone returns a copy that the caller may change.
 func (s *StoredKeys) Clone() *StoredKeys {

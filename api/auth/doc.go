@@ -21,7 +21,7 @@
 // Holdfast always writes version 6. It also reads versions 1 to 5, which only lack some roles and fields.
 //
 // A key consists of "hfk_" (role service), "hfo_" (role operator),
-// "hfp_" (role support) or "hfr_" (role redis) and 32 random bytes in unpadded base64url, which URLs hold without escapes.
+// "hfp_" (role support), "hfr_" (role redis) or "hfb_" (role backup) and 32 random bytes in unpadded base64url, which URLs hold without escapes.
 // Nobody can guess 32 random bytes, so a plain SHA-256 is sufficient and no slow password hash is needed. The hash includes the
 // prefix, so a key cannot be used as one of another role. A file with a newer version or an unknown field is rejected, because
 // this binary could misread the rights of its keys.

@@ -30,6 +30,8 @@ const (
 	// RoleRedis is for applications that use the Redis port. It opens the key's namespaces there, and nothing in the HTTP
 	// interface.
 	RoleRedis Role = "redis"
+	// RoleBackup is for jobs that save, list, and download backups. It permits nothing else. Only the cluster stores such keys.
+	RoleBackup Role = session.RoleBackup
 )
 
 const (
@@ -37,6 +39,7 @@ const (
 	operatorPrefix = "hfo_"
 	supportPrefix  = "hfp_"
 	redisPrefix    = "hfr_"
+	backupPrefix   = "hfb_"
 	keySecretBytes = 32
 
 	redisDefaultUser = "default"
@@ -47,7 +50,7 @@ const (
 	// MaxKeys limits the number of keys in a keys file, because the key in a request is compared with all of them.
 	MaxKeys = 1024
 	// MaxKeyNameBytes limits the name of a key.
-	MaxKeyNameBytes = 64
+	MaxKeyNameBytes = session.MaxKeyNameBytes
 	// MaxKeyNamespaces limits the namespaces of a key. On the Redis port each is a database, and Redis has 16 too.
 	MaxKeyNamespaces = 16
 )
@@ -122,7 +125,7 @@ func (k Key) Hash() [sha256.Size]byte { return k.hash }
 
 // IsKeyText reports whether a bearer credential has the prefix of a key for the HTTP interface.
 func IsKeyText(text string) bool {
-	return strings.HasPrefix(text, servicePrefix) || IsStaffKeyText(text)
+	return strings.HasPrefix(text, servicePrefix) || IsStaffKeyText(text) || strings.HasPrefix(text, backupPrefix)
 }
 
 // IsStaffKeyText reports whether a bearer credential has the prefix of an operator or support key.
@@ -154,8 +157,10 @@ func (r Role) prefix() (string, error) {
 		return supportPrefix, nil
 	case RoleRedis:
 		return redisPrefix, nil
+	case RoleBackup:
+		return backupPrefix, nil
 	}
-	return "", fmt.Errorf("role %q: must be %q, %q, %q or %q", string(r), RoleService, RoleOperator, RoleSupport, RoleRedis)
+	return "", fmt.Errorf("role %q: must be %q, %q, %q, %q or %q", string(r), RoleService, RoleOperator, RoleSupport, RoleRedis, RoleBackup)
 }
 
 // NewKeyText generates the text of a new key.

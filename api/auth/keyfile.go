@@ -46,7 +46,7 @@ type keyEntry struct {
 // because the file has only its hash. A missing file is created with mode 0600. The name must be unique in the file. The file is
 // replaced atomically, so a server never reads a partial one.
 func AddKey(path string, key Key) (string, error) {
-	if err := cmp.Or(checkKeyName(key.Name), key.CheckLimits()); err != nil {
+	if err := cmp.Or(checkKeyName(key.Name), key.CheckLimits(), key.Role.checkInFile()); err != nil {
 		return "", err
 	}
 	keys, err := ListKeys(path)
@@ -160,10 +160,18 @@ func atLine(raw []byte, err error) error {
 
 func (e keyEntry) key() (Key, error) {
 	key, err := Key{Name: e.Name, Role: e.Role, Created: e.Created.UTC(), Namespaces: e.Namespaces, NoFlush: e.NoFlush}.WithTenant(e.Tenant, e.NoTenant)
-	if err != nil {
+	if err = cmp.Or(err, e.Role.checkInFile()); err != nil {
 		return Key{}, err
 	}
 	return key.WithHash(e.SHA256)
+}
+
+// checkInFile rejects a role that needs a feature level, because a file is read before the level is known.
+func (r Role) checkInFile() error {
+	if r == RoleBackup {
+		return errors.New("a keys file can't have the role backup: create the key in the running cluster, without --keys-file")
+	}
+	return nil
 }
 
 func writeKeyFile(path string, keys []Key) error {

@@ -65,7 +65,7 @@ func (s *Server) readCheck(c *request.Call) (r checkRequest, err error) {
 		return r, err
 	}
 	switch key := c.FindKey("Bearer", text); {
-	case key != nil && !c.IsSupport():
+	case key != nil && (key.Role == auth.RoleService || c.IsOperator()):
 		r.key = key
 	case c.KeysOutdated():
 		err = auth.ErrOutdated

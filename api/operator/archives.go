@@ -18,11 +18,9 @@ type Archives interface {
 	// Save makes an archive that holds every write acknowledged before the call. An archive of many gigabytes takes
 	// minutes. Only ctx limits the time. The caller closes the archive.
 	Save(ctx context.Context) (Archive, error)
-	// Restore reads an archive to its end and applies it only if it is complete. In a cluster that has never had a
-	// session, the argument "sessions" must be "all" or "none": "none" leaves out the archive's sessions. In any other
-	// cluster it must be "", and the restore updates only sessions that still exist. Only ctx limits the time. If ctx
-	// ends too early, repeat the call with the same archive to continue the restore.
-	Restore(ctx context.Context, archive io.Reader, sessions string) (session.RestoreOutcome, error)
+	// Restore reads an archive to its end and applies it only if it is complete. Only ctx limits the time. If ctx ends
+	// too early, repeat the call with the same archive to continue the restore.
+	Restore(ctx context.Context, archive io.Reader, want session.Restore) (session.RestoreOutcome, error)
 }
 
 // RestoreResponse is the response of PUT /cluster/snapshot. The counts are those of session.RestoreOutcome.
@@ -30,6 +28,8 @@ type RestoreResponse struct {
 	session.RestoreCounts
 	Sessions *session.RestoreCounts `json:"sessions,omitempty"`
 	Unowned  uint64                 `json:"skipped_unowned,omitempty"`
+	Events   uint64                 `json:"skipped_events,omitempty"`
+	Keys     []session.RestoredKey  `json:"keys,omitempty"`
 	Index    uint64                 `json:"index"`
 	Cluster  string                 `json:"cluster"` // 16 hex digits
 	TookMS   int64                  `json:"took_ms"`
@@ -124,6 +124,13 @@ func (s *Server) RestoreSnapshot(c *request.Call) error {
 	case c.Request.Header[request.HeaderContentCode] != nil:
 		return session.ErrUnsupportedMediaType.With("the backup must not have a Content-Encoding")
 	}
+	keys, withKeys, err := c.Query("keys")
+	if err != nil {
+		return err
+	}
+	if withKeys && keys != "all" {
+		return session.ErrInvalidRequest.With("the parameter keys must be all, or be left out")
+	}
 	c.Streamed = true
 	control := http.NewResponseController(c)
 	if err := control.SetWriteDeadline(time.Time{}); err != nil {
@@ -131,7 +138,8 @@ func (s *Server) RestoreSnapshot(c *request.Call) error {
 	}
 	ctx, cancel := c.DetachedContext()
 	defer cancel()
-	done, err := s.Archives.Restore(ctx, &upload{body: c.Request.Body, control: control}, sessions)
+	want := session.Restore{Sessions: sessions, Keys: withKeys}
+	done, err := s.Archives.Restore(ctx, &upload{body: c.Request.Body, control: control}, want)
 	if deadline := control.SetWriteDeadline(time.Now().Add(transferIdle)); err == nil {
 		err = deadline
 	}
@@ -141,6 +149,7 @@ func (s *Server) RestoreSnapshot(c *request.Call) error {
 	c.Index = done.Index
 	response := RestoreResponse{
 		RestoreCounts: done.RestoreCounts, Unowned: done.Unowned, Index: done.Index.Index, Repeated: done.Repeated,
+		Events: done.Events, Keys: done.Keys,
 		Cluster: fmt.Sprintf("%016x", done.Index.Cluster), TookMS: time.Since(c.Started).Milliseconds(),
 	}
 	if done.Apart {

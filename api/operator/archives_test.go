@@ -32,10 +32,10 @@ type memoryArchives struct {
 	mu       sync.Mutex
 	closed   int
 	restored []byte // archive of the last restore
-	sessions string // "all", "none" or "", as passed to the last restore
+	want     session.Restore
 }
 
-func (s *memoryArchives) Restore(ctx context.Context, archive io.Reader, sessions string) (session.RestoreOutcome, error) {
+func (s *memoryArchives) Restore(ctx context.Context, archive io.Reader, want session.Restore) (session.RestoreOutcome, error) {
 	raw, err := io.ReadAll(archive)
 	if err != nil {
 		return session.RestoreOutcome{}, err
@@ -47,7 +47,7 @@ func (s *memoryArchives) Restore(ctx context.Context, archive io.Reader, session
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.restored, s.sessions = raw, sessions
+	s.restored, s.want = raw, want
 	return session.RestoreOutcome{RestoreCounts: session.RestoreCounts{Restored: 3, Dead: 2, Unchanged: 1}, Index: session.Index{Cluster: 0x99, Index: 50}}, s.fail
 }
 
@@ -230,17 +230,20 @@ func TestRestore_AnySizeOnlyForOperators(t *testing.T) {
 	if !strings.HasPrefix(got.Body, `{"restored":3,"skipped_dead":2,"unchanged":1,"index":50,"cluster":"0000000000000099","took_ms":`) {
 		t.Error(got.Body)
 	}
-	if string(s.restored) != archive || s.sessions != "none" || got.Header.Get("Holdfast-Index") != "0000000000000099.50" {
-		t.Errorf("%d bytes, %q, %v", len(s.restored), s.sessions, got.Header)
+	if string(s.restored) != archive || s.want != (session.Restore{Sessions: "none"}) || got.Header.Get("Holdfast-Index") != "0000000000000099.50" {
+		t.Errorf("%d bytes, %+v, %v", len(s.restored), s.want, got.Header)
 	}
 	n.Do("PUT", "/cluster/snapshot/", "short", as, Bearer(n.Operator)).Want(200)
-	if string(s.restored) != "short" || s.sessions != "" {
-		t.Errorf("%q %q", s.restored, s.sessions)
+	if string(s.restored) != "short" || s.want != (session.Restore{}) {
+		t.Errorf("%q %+v", s.restored, s.want)
+	}
+	if n.Do("PUT", "/cluster/snapshot/?sessions=all&keys=all", "short", as, Bearer(n.Operator)).Want(200); !s.want.Keys {
+		t.Errorf("%+v", s.want)
 	}
 	s.restored = nil
 	n.Do("PUT", "/cluster/snapshot/", "x", as, Bearer(n.Service)).WantCode(403, "forbidden")
 	n.Do("PUT", "/cluster/snapshot/", "x", as).WantCode(401, "key_invalid")
-	for _, query := range []string{"sessions=some", "sessions=", "sessions=all&sessions=none"} {
+	for _, query := range []string{"sessions=some", "sessions=", "sessions=all&sessions=none", "sessions=all&keys=none", "sessions=all&keys="} {
 		n.Do("PUT", "/cluster/snapshot/?"+query, "x", as, Bearer(n.Operator)).WantCode(400, "invalid_request")
 	}
 	n.Do("PUT", "/cluster/snapshot/", "x", as, "Content-Encoding: gzip", Bearer(n.Operator)).WantCode(415, "unsupported_media_type")

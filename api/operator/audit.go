@@ -27,7 +27,7 @@ func (s *Server) HandleAudited(c *request.Call, entry session.AuditEntry) error 
 	if check := c.Route.Audit.Check; err == nil && check != nil {
 		err = check(c)
 	}
-	rejected := err != nil || c.Route.NeedsOperator() && !c.IsOperator()
+	rejected := err != nil || c.LacksOperator()
 	var targets []string
 	var reasons map[int]error
 	if !rejected {

@@ -20,15 +20,18 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/server/config"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/snapshot/encryption"
 )
 
 // initFlags are the flags of `holdfast init`.
 type initFlags struct {
 	config.Config
-	backup, sessions string
-	identities       identityFlag
-	keys             encryption.Identities // read from identities
+	backup     string
+	want       session.Restore
+	apiKeys    keysToRestore
+	identities identityFlag
+	keys       encryption.Identities // read from identities
 }
 
 func (p *program) initVerb() *cobra.Command {
@@ -49,14 +52,19 @@ func (p *program) initVerb() *cobra.Command {
 			f.StringVar(&i.GossipAddr, "gossip-addr", "", "HOST:PORT to listen on for gossip; default: 127.0.0.1:7101")
 			f.PathVar(&i.backup, "restore", "", "backup from which to set up a node that has lost its data; - for standard input")
 			f.RejectEmpty("restore", "name the backup")
-			f.WordVar(&i.sessions, "sessions", "", "all or none: which sessions to restore; all includes those logged out after the backup")
+			f.WordVar(&i.want.Sessions, "sessions", "", "all or none: which sessions to restore; all includes those logged out after the backup")
+			i.apiKeys.declare(f)
 			i.identities.declare(f)
 		},
 		check: func() error {
 			if i.backup == "" {
-				return settings.Check(i.sessions == "", "restore is required with sessions")
+				return errors.Join(settings.Check(i.want.Sessions == "", "restore is required with sessions"),
+					settings.Check(i.apiKeys.word == "", "restore is required with keys"))
 			}
-			return settings.OneOf("sessions", i.sessions, "all", "none")
+			if err := settings.OneOf("sessions", i.want.Sessions, "all", "none"); err != nil {
+				return err
+			}
+			return i.apiKeys.addTo(&i.want)
 		},
 		interruptible: true,
 		run:           func(ctx context.Context, _ []string) error { return p.initNode(ctx, i) },
@@ -81,21 +89,26 @@ func (p *program) initNode(ctx context.Context, i *initFlags) error {
 	key := ""
 	fill := func(ctx context.Context, addr string) (err error) {
 		k := &keysFlags{Remote: remote.Remote{Addrs: []string{addr}, Key: remote.ClusterKey(n.ClusterKeyFile)}}
+		var restored []session.RestoredKey
 		if i.backup != "" {
-			err = p.restoreFirst(ctx, i, k, n.DataDir)
+			if restored, err = p.restoreFirst(ctx, i, k, n.DataDir); err != nil {
+				return err
+			}
 		}
-		if err == nil {
-			key, err = addKey(ctx, k, auth.RoleService, "app")
-		}
+		key, err = addAppKey(ctx, k, restored)
 		return err
 	}
 	return n.Create(ctx, func() error { return p.checkBackup(ctx, i) }, fill, func() error {
 		if n.Leftovers != "" {
 			fmt.Fprintf(p.stderr, "The files from an earlier start or setup are now in %s\n\n", n.Leftovers)
 		}
+		advice := "Give these variables to your application. Its key is shown only once."
+		if key == "" {
+			advice = "Your application's old key works again, so no new one was created."
+		}
 		fmt.Fprintf(p.stderr, "Settings:    %s\nData:        %s\nCluster key: %s\n\n"+
 			"Keep a copy of the cluster key on another machine. The node can't start without it, and backups don't include it.\n"+
-			"%s\nGive these variables to your application. Its key is shown only once.\n\n", n.SettingsFile, n.DataDir, n.ClusterKeyFile, n.NextStep())
+			"%s\n%s\n\n", n.SettingsFile, n.DataDir, n.ClusterKeyFile, n.NextStep(), advice)
 		return p.printVariables(checks.OwnURL(n.Config), key)
 	})
 }
@@ -106,13 +119,16 @@ func (p *program) printVariables(addr, key string) error {
 	if file, ok := output.FileOf(p.stdout); ok {
 		if stat, err := file.Stat(); err == nil && stat.Mode().IsRegular() {
 			appends = appends || stat.Size() > 0
-			if stat.Mode()&0o044 != 0 {
+			if key != "" && stat.Mode()&0o044 != 0 {
 				path, _ := os.Readlink("/proc/self/fd/1") // only Linux has it
 				fmt.Fprintf(p.stderr, "Warning: other users can read the file with this key. Run: chmod 600 %s\n", output.ShellQuote(cmp.Or(path, "FILE")))
 			}
 		}
 	}
-	text := fmt.Sprintf("%s=%s\n%s=%s\n", settings.Variable("addr"), addr, settings.Variable("key"), key)
+	text := settings.Variable("addr") + "=" + addr + "\n"
+	if key != "" {
+		text += settings.Variable("key") + "=" + key + "\n"
+	}
 	if appends {
 		text = "\n" + text
 	}
@@ -131,8 +147,27 @@ func (p *program) checkBackup(ctx context.Context, i *initFlags) (err error) {
 	if stat, err := os.Stat(i.backup); err != nil || !stat.Mode().IsRegular() {
 		return err
 	}
-	_, err = archive.Inspect(ctx, p.stderr, i.backup, i.keys)
-	return err
+	info, err := archive.Inspect(ctx, p.stderr, i.backup, i.keys)
+	if err != nil {
+		return err
+	}
+	return info.CheckFor(i.want)
+}
+
+// addAppKey creates the application's key. It returns "" if the restore has brought back a service key, because a new
+// one would replace that key in the application's .env.
+func addAppKey(ctx context.Context, k *keysFlags, restored []session.RestoredKey) (string, error) {
+	var taken []string
+	for _, each := range restored {
+		if each.State != session.KeyValid {
+			continue
+		}
+		if auth.Role(each.Role) == auth.RoleService {
+			return "", nil
+		}
+		taken = append(taken, each.Name)
+	}
+	return addKey(ctx, k, auth.RoleService, session.UnusedKeyName("app", taken))
 }
 
 // addKey adds a new API key to a node that has just formed its cluster, and returns it.
@@ -146,19 +181,23 @@ func addKey(ctx context.Context, k *keysFlags, role auth.Role, name string) (str
 	return key, quiet.changeKeys(ctx, k, http.MethodPost, keysPath, map[string]any{"name": name, "role": role, "sha256": hashIn(key)})
 }
 
-// restoreFirst restores the backup. That requires an operator key, which it creates and revokes.
-func (p *program) restoreFirst(ctx context.Context, i *initFlags, k *keysFlags, dataDir string) error {
+// restoreFirst restores the backup, and returns what has become of its keys. That requires an operator key, which it
+// creates and revokes.
+func (p *program) restoreFirst(ctx context.Context, i *initFlags, k *keysFlags, dataDir string) ([]session.RestoredKey, error) {
 	key, err := addKey(ctx, k, auth.RoleOperator, "init")
 	if err != nil {
-		return err
+		return nil, err
 	}
-	restore := archive.Restore{Remote: remote.Remote{Addrs: k.Addrs, Key: key, Output: output.Table}, Sessions: i.sessions, Keys: i.keys, Yes: true}
-	restore.TempDir = dataDir // the image has no other place
-	err = restore.Run(ctx, output.Console{Out: p.stderr, Err: p.stderr}, i.backup)
+	restore := archive.Restore{
+		Remote: remote.Remote{Addrs: k.Addrs, Key: key, Output: output.Table},
+		Want:   i.want, Identities: i.keys, Yes: true, IsFinal: true,
+		TempDir: dataDir, // the image has no other place
+	}
+	done, err := restore.Run(ctx, output.Console{Out: p.stderr, Err: p.stderr}, i.backup)
 	if ctx.Err() != nil {
-		return errors.New("interrupted")
+		return nil, errors.New("interrupted")
 	} else if err != nil {
-		return err
+		return nil, err
 	}
-	return p.changeKeys(ctx, k, http.MethodDelete, keysPath+hashIn(key)+"/?force=true", nil)
+	return done.Keys, p.changeKeys(ctx, k, http.MethodDelete, keysPath+hashIn(key)+"/?force=true", nil)
 }

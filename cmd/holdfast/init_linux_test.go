@@ -114,8 +114,8 @@ func (s *oneServer) ask(method, path, authorization, body string) nodetest.Respo
 
 // key returns the Authorization header with the last key in .env.
 func (s *oneServer) key() string {
-	env := s.read(".env")
-	return "Bearer " + strings.TrimSpace(env[strings.LastIndex(env, "=")+1:])
+	keys := regexp.MustCompile(`(?m)^HOLDFAST_KEY=(.*)$`).FindAllStringSubmatch(s.read(".env"), -1)
+	return "Bearer " + keys[len(keys)-1][1]
 }
 
 func (s *oneServer) logIn() string {
@@ -231,7 +231,11 @@ func TestInit_RestoresLostNodeOnlyOnRequest(t *testing.T) {
 	s.run("head -c 100 newest.archive > cut.archive; holdfast init --restore cut.archive --sessions all", 1, "nothing was changed")
 	s.run("holdfast init", 1, "has no data")
 
-	s.run(onPage(t, "--restore newest"), 0, "restored 1")
+	oldKey := s.key()
+	s.run(onPage(t, "--restore newest"), 0, "restored 1 API key")
+	if s.key() != oldKey {
+		t.Error("the application got another key")
+	}
 	s.start("/readyz")
 	s.wantStatus(session, http.StatusOK)
 	s.wantStatus(s.logIn(), http.StatusOK)

@@ -115,7 +115,7 @@ func (p *program) keysCreateVerb() *cobra.Command {
 		use: "create", short: "create a key and print it once; only its hash is stored (operator key)",
 		flags: func(f *settings.Flags) {
 			k.nameFlag(f)
-			f.WordVar(&k.role, "role", "", "service (a backend), operator (runs the cluster), support (finds and revokes sessions), or redis (an application on the Redis port)")
+			f.WordVar(&k.role, "role", "", "service (a backend), operator (runs the cluster), support (finds and revokes sessions), redis (an application on the Redis port), or backup (saves and downloads backups)")
 			f.LimitVar(&k.tenant, "tenant", "for the service role: limit the key to this tenant's sessions, and to the items in --namespaces")
 			f.BoolVar(&k.noTenant, "no-tenant", false, "for the service role: limit the key to sessions without a tenant, and to the items in --namespaces (by default "+signInsNamespace+")")
 			f.NamesVar(&k.sameApp, "same-app-as", nil, "for the service role: comma-separated names of the keys whose logins the new key may share, as in a rotation")
@@ -128,7 +128,7 @@ func (p *program) keysCreateVerb() *cobra.Command {
 			_, limits := k.key()
 			return errors.Join(
 				k.checkPlace(),
-				settings.OneOf("role", k.role, string(auth.RoleService), string(auth.RoleOperator), string(auth.RoleSupport), string(auth.RoleRedis)),
+				settings.OneOf("role", k.role, "service", "operator", "support", "redis", "backup"),
 				settings.Required("name", k.name),
 				limits)
 		},

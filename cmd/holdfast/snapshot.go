@@ -16,6 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/session/duration"
 	"github.com/holdfastdb/holdfast/snapshot/encryption"
 )
@@ -28,7 +29,7 @@ func (p *program) snapshotGroup() *cobra.Command {
 
 func (p *program) snapshotSaveVerb() *cobra.Command {
 	return p.downloadingVerb(verb{
-		use: "save FILE", short: "download a new backup from a node (operator key)", args: 1,
+		use: "save FILE", short: "download a new backup from a node (backup or operator key)", args: 1,
 		long: "Downloads a consistent backup of the cluster. It contains every write that was acknowledged before the\n" +
 			"call.",
 	})
@@ -36,7 +37,7 @@ func (p *program) snapshotSaveVerb() *cobra.Command {
 
 func (p *program) snapshotDownloadVerb() *cobra.Command {
 	return p.downloadingVerb(verb{
-		use: "download NAME FILE", short: "download a backup that a node has written to its --snapshot-dir (operator key)", args: 2,
+		use: "download NAME FILE", short: "download a backup that a node has written to its --snapshot-dir (backup or operator key)", args: 2,
 		long: "NAME is a name from holdfast snapshot list, or the word newest. Any node can stream the backup from the node that has it.\n" +
 			"An encrypted backup stays encrypted.",
 	})
@@ -126,7 +127,7 @@ func fileInfo(w io.Writer) os.FileInfo {
 func (p *program) snapshotListVerb() *cobra.Command {
 	r := &remote.Remote{}
 	return p.command(verb{
-		use: "list", short: "list the backups that the nodes have written to their --snapshot-dir (operator key)",
+		use: "list", short: "list the backups that the nodes have written to their --snapshot-dir (backup or operator key)",
 		flags: r.Flags, check: r.Check,
 		run: func(ctx context.Context, _ []string) error { return archive.List(ctx, r, p.console()) },
 	})
@@ -169,6 +170,7 @@ func (p *program) snapshotInspectVerb() *cobra.Command {
 func (p *program) snapshotRestoreVerb() *cobra.Command {
 	r := &archive.Restore{}
 	var identities identityFlag
+	var keys keysToRestore
 	return p.command(verb{
 		use: "restore FILE", short: "restore a backup into the cluster (operator key)", args: 1,
 		long: "In a cluster that has had sessions, each live session that is also in the backup reverts to the backup's data.\n" +
@@ -177,32 +179,52 @@ func (p *program) snapshotRestoreVerb() *cobra.Command {
 			"the exit code is 1.\n\n" +
 			"A cluster that has never had a session needs --sessions. With all, every unexpired session is restored,\n" +
 			"including those logged out after the backup. With none, no session is restored, only the logout times\n" +
-			"that block earlier logins.\n\n" +
+			"that block earlier logins. With --keys all, the backup's API keys return too, after the sessions. You can add that\n" +
+			"flag later, by repeating the command.\n\n" +
 			"The whole backup is verified before anything changes. An interrupted restore may still finish, and\n" +
 			"repeating a finished one overwrites newer writes. If the node stops or logs \"restore failed\", run the same command\n" +
 			"again; any node continues it. With - as FILE, it reads standard input.",
 		flags: func(f *settings.Flags) {
 			r.Flags(f)
-			f.WordVar(&r.Sessions, "sessions", "", "all or none: which sessions to restore into a cluster that has never had one; "+
+			f.WordVar(&r.Want.Sessions, "sessions", "", "all or none: which sessions to restore into a cluster that has never had one; "+
 				"revert: in any other cluster, also revert Redis values and items without an owner, which can undo logouts")
+			keys.declare(f)
 			identities.declare(f)
 			f.BoolVarP(&r.Yes, "yes", "y", false, "don't ask for confirmation")
 		},
 		check: func() error {
-			err := errors.Join(r.Check(), r.NeedsAPIKey(auth.RoleOperator))
-			if r.Sessions == "" {
+			err := errors.Join(r.Check(), r.NeedsAPIKey(auth.RoleOperator), keys.addTo(&r.Want))
+			if r.Want.Sessions == "" {
 				return err
 			}
-			return errors.Join(err, settings.OneOf("sessions", r.Sessions, "all", "none", "revert"))
+			return errors.Join(err, settings.OneOf("sessions", r.Want.Sessions, "all", "none", "revert"))
 		},
 		interruptible: true,
 		run: func(ctx context.Context, args []string) (err error) {
-			if r.Keys, err = identities.read(args[0]); err != nil {
+			if r.Identities, err = identities.read(args[0]); err != nil {
 				return fmt.Errorf("nothing was changed: %w", err)
 			}
-			return r.Run(ctx, p.console(), args[0])
+			_, err = r.Run(ctx, p.console(), args[0])
+			return err
 		},
 	})
+}
+
+// keysToRestore is the flag --keys of a restore.
+type keysToRestore struct{ word string }
+
+func (k *keysToRestore) declare(f *settings.Flags) {
+	f.WordVar(&k.word, "keys", "", "all: also bring back a lost cluster's API keys, including those revoked after the backup")
+}
+
+// addTo checks the flag, and sets want.Keys.
+func (k *keysToRestore) addTo(want *session.Restore) error {
+	if k.word == "" {
+		return nil
+	}
+	want.Keys = true
+	return errors.Join(settings.OneOf("keys", k.word, "all"), settings.Check(want.IsOfLostCluster(),
+		"keys: is only for the restore of a lost cluster into empty nodes: see docs/backups.md#restore-a-lost-cluster"))
 }
 
 // identityFlag holds the files with the private keys for an encrypted archive.

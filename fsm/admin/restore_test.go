@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/holdfastdb/holdfast/fsm/admin"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
@@ -136,7 +138,7 @@ func TestRestore_EmptyClusterNeedsChoice(t *testing.T) {
 		// result. The same call with "none" instead of "all" is rejected, because the
 		// cluster is no longer empty.
 		done.Repeated = true
-		if again := m.MustRestore(archive, "all"); again != done {
+		if again := m.MustRestore(archive, "all"); !cmp.Equal(again, done) {
 			t.Errorf("again: %+v, and it was %+v", again, done)
 		}
 		_, err := m.RestoreFrom(archive, "none")
@@ -289,7 +291,7 @@ func TestRestore_Resumes(t *testing.T) {
 		m := l.Members[0]
 		ctx, cancel := context.WithCancel(t.Context())
 		m.ReopenOn(&interrupted{Member: m, left: after, cancel: cancel})
-		done, err := m.Restore(ctx, bytes.NewReader(archive), "all")
+		done, err := m.Restore(ctx, bytes.NewReader(archive), session.Restore{Sessions: "all"})
 		if cancel(); err == nil != (after == 8) {
 			t.Fatalf("broken off after %d commands: %+v, %v", after, done, err)
 		}
@@ -303,7 +305,7 @@ func TestRestore_Resumes(t *testing.T) {
 		}
 		last := l.Members[1].MustRestore(archive, "all")
 		whole.Repeated = after == 8
-		if last.Index, whole.Index = done.Index, done.Index; last != whole {
+		if last.Index, whole.Index = done.Index, done.Index; !cmp.Equal(last, whole) {
 			t.Errorf("broken off after %d commands, and taken up: %+v", after, last)
 		}
 		if s, _ := m.Machine.Stats(); s.Sessions != 120 || s.Created != 120 {
@@ -323,7 +325,7 @@ func TestRestore_CountsSessionsAndItems(t *testing.T) {
 		m := l.Members[0]
 		ctx, cancel := context.WithCancel(t.Context())
 		m.ReopenOn(&interrupted{Member: m, left: after, cancel: cancel})
-		if _, err := m.Restore(ctx, bytes.NewReader(archive), "all"); err == nil {
+		if _, err := m.Restore(ctx, bytes.NewReader(archive), session.Restore{Sessions: "all"}); err == nil {
 			t.Fatal("the restore was not interrupted")
 		}
 		cancel()
@@ -470,7 +472,7 @@ func TestRestore_LatestWins(t *testing.T) {
 	m := l.Members[0]
 	ctx, cancel := context.WithCancel(t.Context())
 	m.ReopenOn(&interrupted{Member: m, left: 2, cancel: cancel})
-	_, err := m.Restore(ctx, bytes.NewReader(archive), "all")
+	_, err := m.Restore(ctx, bytes.NewReader(archive), session.Restore{Sessions: "all"})
 	if !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
 	}

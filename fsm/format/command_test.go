@@ -20,6 +20,7 @@ var bodies = []func(*rapid.T) CommandBody{
 	draw[RotateBody], draw[ReuseBody], draw[StepUpBody], draw[LogoutBody], draw[LevelBody], draw[RestoreBeginBody], draw[RestoreChunkBody],
 	draw[RestoreEndBody], draw[ItemBody], draw[ChangeValuesBody], draw[FlushValuesBody], draw[BlindingBody], draw[PutDocumentBody], draw[AuditBody],
 	draw[RejectionBody], draw[CreateKeyBody], draw[RevokeKeyBody], draw[NoteKeysBody], draw[RevokeAllBody], draw[RememberBody],
+	draw[RestoreKeyBody],
 }
 
 func draw[T any, B interface {

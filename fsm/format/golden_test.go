@@ -376,6 +376,11 @@ func goldenFiles() map[string][]golden {
 		"links.v2.hex":   goldenMoves(),
 		"confirm.v1.hex": goldenConfirmations(),
 		"create.v5.hex":  goldenDatedLogin(),
+		"restorekey.v1.hex": {
+			goldenCommand("restore of a key", Envelope{Type: CmdRestoreKey, Version: 1}, &RestoreKeyBody{RestoreID{1, 2}, ArchivedKey{
+				fixed[session.KeyHash](0x20), session.StoredKey{Name: "shop", Role: "service", TenantID: "acme", Created: midnight},
+			}}),
+		},
 		"revokeuser.v4.hex": {
 			goldenCommand("reject logins", Envelope{Type: CmdRevokeUser, Version: 4}, &RevokeUserBody{UserID: "alice", KeepMillis: 1000, OnlyLogins: true}),
 		},

@@ -49,6 +49,11 @@ func (r *RestoreState) Has(chunk uint64) (applied, ok bool) {
 	return r.Mask>>(chunk-r.Low)&1 == 1, true
 }
 
+// HasRefilled reports whether the restore with this ID has ended, and was that of a lost cluster.
+func (r *RestoreState) HasRefilled(id RestoreID) bool {
+	return r.ID == id && r.Done && r.Mode != RestoreData
+}
+
 // Mark records that a chunk was applied.
 func (r *RestoreState) Mark(chunk uint64) {
 	r.Mask |= 1 << (chunk - r.Low)

@@ -12,6 +12,18 @@ type CreateKeyBody struct {
 	Key  session.StoredKey // without times
 }
 
+// RestoreKeyBody is the body of the command that gives the cluster an archive's record of a key.
+type RestoreKeyBody struct {
+	Restore RestoreID
+	ArchivedKey
+}
+
+// ArchivedKey is what an archive's cluster knew about a key.
+type ArchivedKey struct {
+	Hash session.KeyHash
+	Key  session.StoredKey
+}
+
 // RevokeKeyBody is the body of the command that revokes a key, which the cluster may not have.
 type RevokeKeyBody struct {
 	Hash       session.KeyHash
@@ -32,6 +44,15 @@ type NoteKeysBody struct {
 func (b *CreateKeyBody) fields(f *form) {
 	f.fixed(1, b.Hash[:])
 	if key, ok := f.open(2, true); ok {
+		storedKeyFields(&key, &b.Key)
+		f.close(&key)
+	}
+}
+
+func (b *RestoreKeyBody) fields(f *form) {
+	f.fixed(1, b.Restore[:])
+	f.fixed(2, b.Hash[:])
+	if key, ok := f.open(3, true); ok {
 		storedKeyFields(&key, &b.Key)
 		f.close(&key)
 	}

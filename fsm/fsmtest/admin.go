@@ -155,7 +155,7 @@ func (m *Member) Targets(q session.ListAudit) (got []string) {
 
 // RestoreFrom restores an archive.
 func (m *Member) RestoreFrom(archive []byte, keep string) (session.RestoreOutcome, error) {
-	return m.Restore(context.Background(), bytes.NewReader(archive), keep)
+	return m.Restore(context.Background(), bytes.NewReader(archive), session.Restore{Sessions: keep})
 }
 
 // MustRestore restores an archive, which must succeed.

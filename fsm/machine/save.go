@@ -199,7 +199,7 @@ func (k *archiveFilter) apply(key, value []byte) ([]byte, error) {
 	case format.PrefixEvent, format.PrefixDocument, format.PrefixAudit, format.PrefixCutoff:
 		return value, nil
 	case format.PrefixStoredKey:
-		return k.revokedKey(key, value)
+		return k.storedKey(key, value)
 	case format.PrefixAccount:
 		return k.account(string(key[1:]), value)
 	case format.PrefixItem:
@@ -237,13 +237,15 @@ func (k *archiveFilter) item(key, value []byte) ([]byte, error) {
 	return format.EncodeItem(&mark), nil
 }
 
-// revokedKey leaves out valid keys, because a restore must not admit the operators of another cluster.
-func (k *archiveFilter) revokedKey(key, value []byte) ([]byte, error) {
+// storedKey leaves out the last use of keys that only files have. It keeps valid keys only at levels at which every
+// release can read them.
+func (k *archiveFilter) storedKey(key, value []byte) ([]byte, error) {
 	if k.level < format.LevelAccess || len(key) == len(format.InformedKey) {
 		return nil, nil
 	}
 	_, stored, err := format.ParseStoredKey(key, value)
-	if err != nil || stored.Revoked == 0 {
+	isKept := stored.Revoked != 0 || stored.Valid() && k.level >= format.LevelKeyBackups
+	if err != nil || !isKept {
 		return nil, err
 	}
 	return value, nil

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/session"
@@ -99,19 +100,38 @@ func (e *entry) createKey(env *format.Envelope) format.Reply {
 	case old.Valid():
 		return format.Reply{}
 	}
-	valid := 0
-	for _, other := range keys.ByHash {
-		if !other.Valid() {
-			continue
-		}
-		if valid++; other.Name == next.Name {
-			return rejectError(errKeyName)
-		}
+	names := keys.ValidNames()
+	if slices.Contains(names, next.Name) {
+		return rejectError(errKeyName)
 	}
-	if valid >= session.MaxStoredKeys {
+	if len(names) >= session.MaxStoredKeys {
 		return rejectError(errManyKeys)
 	}
 	next.Created, next.Revoked, next.LastUsed = max(e.now, 1), 0, old.LastUsed
+	e.putStoredKey(body.Hash, next)
+	return countReply(1)
+}
+
+// restoreKey stores an archive's record of a key, unless the cluster has created that key itself. A key that either
+// cluster has revoked stays revoked, and gets its limits back, because they decide who is who.
+func (e *entry) restoreKey(env *format.Envelope) format.Reply {
+	body := bodyOf[format.RestoreKeyBody](e, env)
+	if at, _ := e.restoring(); !at.HasRefilled(body.Restore) {
+		return rejectError(ErrOtherRestore)
+	}
+	keys := e.storedKeys()
+	next, old := body.Key, keys.ByHash[body.Hash]
+	if old.Created != 0 || next.Created == 0 {
+		return format.Reply{}
+	}
+	next.Revoked, next.LastUsed = max(next.Revoked, old.Revoked), max(next.LastUsed, old.LastUsed)
+	if next.Valid() {
+		names := keys.ValidNames()
+		if len(names) >= session.MaxStoredKeys {
+			return format.Reply{} // the node reports the key as missing
+		}
+		next.Name = session.UnusedKeyName(next.Name, names)
+	}
 	e.putStoredKey(body.Hash, next)
 	return countReply(1)
 }

@@ -106,7 +106,7 @@ func (c *Call) rejectsLogin(code session.Code) bool {
 const maxAuditedBytes = 256
 
 // Secrets matches keys, tokens and JWTs that a caller has put in the wrong place.
-var Secrets = regexp.MustCompile(`(?i:hf[skorp]_)[\w.+/-]*|eyJ[\w-]+\.[\w-]+\.[\w-]*|[\da-f-]{36}\.[\w-]{43}`)
+var Secrets = regexp.MustCompile(`(?i:hf[skorpb]_)[\w.+/-]*|eyJ[\w-]+\.[\w-]+\.[\w-]*|[\da-f-]{36}\.[\w-]{43}`)
 
 // Clip masks the secrets in a text, and then cuts the text. In the other order, it could leave a part of a secret
 // that is no longer recognized.

@@ -39,7 +39,7 @@ const (
 	// Connect is the remedy if a node cannot connect to others.
 	Connect = "start any nodes that aren't running; if they are running, " + openPorts + ", or correct the addresses in --join"
 	// RestoreSingle is the remedy if a single node has lost its data. With --bootstrap-expect, it would start an empty cluster.
-	RestoreSingle = "if this is your only node, stop it, and either mount its disk or restore a backup: holdfast init --restore FILE --sessions all"
+	RestoreSingle = "if this is your only node, stop it, and either mount its disk or restore a backup: holdfast init --restore FILE --sessions all --keys all"
 )
 
 // reachRemedy says what to do about the reasons in a text why nodes cannot reach others. A firewall may cause each of the first

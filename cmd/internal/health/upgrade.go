@@ -12,7 +12,7 @@ import (
 
 // waitsFor says what operators get from the newest feature level.
 var waitsFor = map[uint16]string{
-	format.LevelIssuedAt: "a fix for back-channel logouts that arrive late",
+	format.LevelKeyBackups: "API keys in backups, and the role backup",
 }
 
 // Upgrade returns a warning while all running members support a higher feature level than the cluster has, and otherwise nothing.

@@ -55,7 +55,7 @@ type Cluster struct {
 	children          *Children
 }
 
-var keyPattern = regexp.MustCompile(`hf[korp]_[A-Za-z0-9_.-]+`)
+var keyPattern = regexp.MustCompile(`hf[korpb]_[A-Za-z0-9_.-]+`)
 
 // StartCluster makes a cluster and starts it. After an error it kills the nodes that it started.
 func StartCluster(ctx context.Context, children *Children, cfg ClusterConfig) (*Cluster, error) {

@@ -17,7 +17,7 @@ SHORTEST = 16  # a shorter value from a browser could match ordinary text
 # The credentials of the current request that have no prefix, such as the key of a framework's session.
 other_secrets: ContextVar[tuple[str, ...]] = ContextVar("other_secrets", default=())
 
-_SECRET = re.compile(r"hf[ko]_[\w.+/-]{20,}|hf[spr]_[\w.-]{20,}|whsec_[\w+/=]{20,}|(eyJ[\w.-]{20,})", re.ASCII)
+_SECRET = re.compile(r"hf[ko]_[\w.+/-]{20,}|hf[sprb]_[\w.-]{20,}|whsec_[\w+/=]{20,}|(eyJ[\w.-]{20,})", re.ASCII)
 _sentry_module: Any = None
 
 

@@ -27,8 +27,9 @@ type Info struct {
 	NotBefores    uint64    `json:"not_befores"`
 	EndedLogins   uint64    `json:"ended_logins"`
 	StateHash     string    `json:"state_hash"`
+	APIKeys       int       `json:"api_keys"` // valid ones
 
-	unopened bool // it's encrypted, so only the file was checked
+	held *format.Contents // nil if it's encrypted, so that only the file was checked
 }
 
 // Inspect reads and verifies a whole archive, from standard input if the path is "-". For a damaged archive it returns both a
@@ -88,11 +89,13 @@ func (n *byteCount) Write(p []byte) (int, error) {
 
 // describe describes an archive from the results of format.ReadArchive and its size without encryption.
 func describe(path string, held *format.Contents, size int64, fault error) *Info {
-	return &Info{
-		File: path, ArchiveContents: backup.Describe(held, size, fault),
+	info := &Info{
+		held: held, File: path, ArchiveContents: backup.Describe(held, size, fault),
 		Kind: held.Header.Kind.String(), FormatVersion: snapshot.Version, Term: held.Header.Term, Time: held.Time(),
 		NotBefores: held.NotBefores, EndedLogins: held.EndedLogins, StateHash: fmt.Sprintf("%016x", held.Header.Hash),
 	}
+	info.APIKeys = len(info.validKeys())
+	return info
 }
 
 func (v *Info) Print(w io.Writer) {
@@ -103,9 +106,13 @@ func (v *Info) Print(w io.Writer) {
 	if v.Encrypted {
 		state += ", encrypted"
 	}
-	if v.unopened {
+	if v.held == nil {
 		output.WriteTable(w, []any{"backup", ""}, [][]any{{"file", v.File}, {"state", state}, {"written", v.At}, {"size", fmt.Sprintf("%d bytes", v.Bytes)}})
 		return
+	}
+	keys := fmt.Sprint(v.APIKeys)
+	if v.held.CheckKeys() != nil {
+		keys = fmt.Sprintf("none, because its cluster hadn't reached feature level %d", format.LevelKeyBackups)
 	}
 	output.WriteTable(w, []any{"backup", ""}, [][]any{
 		{"file", v.File},
@@ -118,6 +125,7 @@ func (v *Info) Print(w io.Writer) {
 		{"remembered", fmt.Sprintf("%d from \"log out everywhere\", %d from a provider", v.NotBefores, v.EndedLogins)},
 		{"events", fmt.Sprint(v.Events)},
 		{"items", fmt.Sprint(v.Items)},
+		{"API keys", keys},
 		{"audit trail", fmt.Sprintf("%d entries", v.Audits)},
 		{"size", fmt.Sprintf("%d bytes, %d unpacked", v.Bytes, v.RawBytes)},
 		{"sha256", v.SHA256},

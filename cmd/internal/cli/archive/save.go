@@ -76,7 +76,7 @@ func (s Source) receive(ctx context.Context, stderr, w io.Writer, response *http
 		if err != nil {
 			return nil, "", err
 		}
-		return &Info{File: "-", ArchiveContents: contents, unopened: true}, digest, nil
+		return &Info{File: "-", ArchiveContents: contents}, digest, nil
 	}
 	held, digest, err := backup.Encrypt(ctx, w, io.TeeReader(response.Body, bar), to)
 	info = describe("-", &held, response.ContentLength, err)

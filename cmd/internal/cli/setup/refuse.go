@@ -84,9 +84,9 @@ func (n *Node) adviseReplacing(dir string) string {
 	return fmt.Sprintf(`To rehearse a restore, use another home directory:
   mkdir -p ~/holdfast-trial/.config/holdfast
   cp %s ~/holdfast-trial/.config/holdfast/cluster.key
-  HOME=~/holdfast-trial %s --http-addr 127.0.0.1:18080 --cluster-addr 127.0.0.1:17001 --gossip-addr 127.0.0.1:17101
+  HOME=~/holdfast-trial holdfast init --restore FILE --sessions all --http-addr 127.0.0.1:18080 --cluster-addr 127.0.0.1:17001 --gossip-addr 127.0.0.1:17101
 To replace damaged data, stop the node, move the data away in a shell of its owner or root, and try again:
-  %s`, output.ShellQuote(n.ClusterKeyFile), datadir.RestoreCommand, datadir.MoveAwayCommand(dir))
+  %s`, output.ShellQuote(n.ClusterKeyFile), datadir.MoveAwayCommand(dir))
 }
 
 // isSame reports whether two paths lead to the same directory.

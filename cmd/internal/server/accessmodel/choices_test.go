@@ -13,7 +13,7 @@ import (
 var (
 	users    = []string{"ada", "bob", "eve"}
 	tenants  = []string{"", "acme", "globex"}
-	keyRoles = []role{service, tenantService, noTenantService, operator, support, redisClient}
+	keyRoles = []role{service, tenantService, noTenantService, operator, support, redisClient, backupJob}
 	allRoles = append([]role{browser, loginJWT, signer, consoleSupport, consoleOperator}, keyRoles...)
 )
 

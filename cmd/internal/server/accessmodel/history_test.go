@@ -67,7 +67,7 @@ func newHistory(t *testing.T, seed uint64, changes ...func(*world)) *history {
 		change(h.world)
 	}
 	h.observer.inFile, h.redisObserver.inFile = true, true
-	for _, r := range keyRoles {
+	for _, r := range filter(keyRoles, func(r role) bool { return r != backupJob }) { // only the cluster stores those
 		for _, tenant := range tenants[1:] {
 			k := newKey(h.name("key"), r, tenant)
 			k.inFile = true

@@ -80,6 +80,7 @@ const (
 	operator
 	signer // has the cluster key
 	redisClient
+	backupJob
 	consoleSupport
 	consoleOperator
 

@@ -130,7 +130,7 @@ func (w *world) writeKeys(keys []*key) {
 
 var keyKinds = map[role]struct{ name, prefix string }{
 	service: {"service", "hfk_"}, tenantService: {"service", "hfk_"}, noTenantService: {"service", "hfk_"},
-	operator: {"operator", "hfo_"}, support: {"support", "hfp_"}, redisClient: {"redis", "hfr_"},
+	operator: {"operator", "hfo_"}, support: {"support", "hfp_"}, redisClient: {"redis", "hfr_"}, backupJob: {"backup", "hfb_"},
 }
 
 func newKey(name string, r role, tenant string) *key {

@@ -19,7 +19,7 @@ func newTransfers(t *testing.T, freeMiB int64) *Transfers {
 		_, err := w.Write(make([]byte, 2<<20))
 		return session.Index{}, err
 	}
-	restore := func(context.Context, io.ReadSeeker, string) (session.RestoreOutcome, error) {
+	restore := func(context.Context, io.ReadSeeker, session.Restore) (session.RestoreOutcome, error) {
 		return session.RestoreOutcome{}, session.ErrDiskLow
 	}
 	disk := &room.Room{
@@ -83,7 +83,7 @@ func TestTransfers_DownloadEndsBeforeTheDiskIsFull(t *testing.T) {
 
 func TestTransfers_RestoreWithoutRoomSaysHowToGoOn(t *testing.T) {
 	for free, want := range map[int64]string{50: "nothing was changed", 51: "restore the same backup"} {
-		_, err := newTransfers(t, free).Restore(t.Context(), strings.NewReader("archive"), "")
+		_, err := newTransfers(t, free).Restore(t.Context(), strings.NewReader("archive"), session.Restore{})
 		if !errors.Is(err, session.ErrDiskLow) || !strings.Contains(err.Error(), want) {
 			t.Errorf("with %d MiB: %v", free, err)
 		}

@@ -14,7 +14,7 @@ import (
 const UnfinishedFile = "unfinished"
 
 // RestoreCommand restores a single node that has lost its data.
-const RestoreCommand = "holdfast init --restore FILE --sessions all"
+const RestoreCommand = "holdfast init --restore FILE --sessions all --keys all"
 
 // NodeFiles are the files in a data directory that a new cluster must not inherit.
 var NodeFiles = []string{TableFile, cluster.LogFile, cluster.JournalFile, cluster.SpoolDir, cluster.IdentityFile, cluster.PeersFile, markerFile}

@@ -29,7 +29,7 @@ function ArchiveList() {
   return (
     <Page
       title="Backups"
-      lead="A backup holds sessions, items, Redis values, webhooks, events, and the audit trail. It leaves out API keys, the cluster key, and provider tokens."
+      lead="A backup holds sessions, items, Redis values, webhooks, events, the audit trail, and the hashes of API keys. It leaves out the cluster key and provider tokens."
       actions={possible && <Button kind="primary" busy={save !== undefined} onClick={start}>Save now</Button>}
     >
       <Freshness of={polled} />
@@ -180,7 +180,7 @@ function Elsewhere({ of: data }: { of: Archives }) {
       <p>
         {encrypted ? <><a href={archiveFile(encrypted)} download>Download the newest encrypted backup</a>, written <Ago at={encrypted.at} />.</>
           : data.archives.length > 0 && !encrypts ? <><Download />.</> : 'Save a backup, and then download it here.'}
-        {' '}To download a new backup in a terminal, with an operator key:
+        {' '}To download a new backup in a terminal, with a backup or operator key:
       </p>
       <Commands>{encrypts ? 'holdfast snapshot save --encrypt-to backup.pub holdfast.archive.age' : 'holdfast snapshot save holdfast.archive'}</Commands>
     </Section>

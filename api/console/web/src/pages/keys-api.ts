@@ -3,7 +3,7 @@ import { call, path } from '../http'
 
 export interface Key {
   name: string
-  role: 'service' | 'operator' | 'support' | 'redis'
+  role: 'service' | 'operator' | 'support' | 'redis' | 'backup'
   /** Identifies the key. Keys files of different nodes can have different keys with one name. */
   sha256: string
   created: string

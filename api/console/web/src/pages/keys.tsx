@@ -93,6 +93,7 @@ const whatStops: Record<Key['role'], string> = {
   operator: 'Commands and tools that use this key stop working. Everyone who logged in to the console with it is logged out, and so are you if you did.',
   support: 'Tools that use this key stop working, and everyone who logged in to the console with it is logged out.',
   redis: 'Applications that use this key lose their connections to the Redis port, and cannot open new ones.',
+  backup: 'Jobs that use this key can no longer save or download backups.',
 }
 
 /** Asks, then revokes a key. For the last operator key, it asks again. `inFiles` is the key under each name that it has in keys files. */
