@@ -69,6 +69,8 @@ func TestStatus_UnhealthyMemberHasReason(t *testing.T) {
 		{"no leader", report{Applied: 2000, FreshAgeMS: 7000}, true, "", "there is no leader"},
 		{"draining", report{Applied: 2000, Draining: true}, true, "n1", "is draining"},
 		{"found by gossip", report{}, false, "n1", "is not in the cluster's configuration"},
+		{"removed and restarted", report{Applied: 1990, FreshAgeMS: -1}, false, "n1", clusterstatus.DetailRemoved},
+		{"added, which the observer has yet to learn", report{Applied: 2000}, false, "n1", "is not in the cluster's configuration"},
 		{"without storage", report{Applied: 2000, Details: clusterstatus.Details{StorageLost: "raft.db is gone"}}, true, "n1", "has lost its storage: raft.db is gone"},
 		{"behind", report{Applied: 1}, true, "n1", "1999 entries behind"},
 		{"not fresh", report{Applied: 2000, FreshAgeMS: 9000}, true, "n1", "last proof of freshness is 9s old"},

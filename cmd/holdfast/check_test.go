@@ -83,6 +83,9 @@ func TestCheck_ActsAsMonitoringPlugin(t *testing.T) {
 	}
 	withStatus := func(text string) testkit.Pages { return testkit.Pages{NotReady: true, Status: text} }
 	alone := testkit.Pages{NotReady: true}
+	oneOf := func(members int) testkit.Pages {
+		return testkit.Pages{Metrics: fmt.Sprintf("holdfast_cluster_members %d\n", members)}
+	}
 	const key = "hfo_secret"
 	for _, c := range []struct {
 		name  string
@@ -95,6 +98,8 @@ func TestCheck_ActsAsMonitoringPlugin(t *testing.T) {
 		{"three nodes that are well", "", nil, []http.Handler{follower, leader, follower}, 0, []string{"HOLDFAST OK: 3 nodes healthy", "is the leader", "survives the loss of 1 more node", "nodes=3;;;0 down=0;~:0;~:1;0 tolerance=1;1:;0:;0 lag=7;~:999;~:99999;0 fresh=0.125s;~:2;~:5;0", "disk_free=60%;20:;10:;0"}},
 		{"another program", "", nil, []http.Handler{anyProgram}, 2, []string{"CRITICAL", "lacks the header Holdfast-Node"}},
 		{"one of three is gone", "", nil, []http.Handler{leader, follower, nil}, 1, []string{"WARNING", "does not respond", "down=1;"}},
+		{"a fourth was removed", "", nil, []http.Handler{leader, follower, oneOf(3), nil}, 1, []string{"if its node was removed, take it out of --addr"}},
+		{"a fourth member is gone", "", nil, []http.Handler{leader, follower, oneOf(4), nil}, 1, []string{"does not respond"}},
 		{"one may be gone", "", []string{"--warn-down", "2"}, []http.Handler{leader, follower, nil}, 0, []string{"OK: 2 of 3 nodes healthy", "down=1;~:1;~:1;0"}},
 		{"two of three are gone", "", nil, []http.Handler{follower, nil, nil}, 2, []string{"CRITICAL"}},
 		{"the only one is gone", "", nil, []http.Handler{nil}, 2, []string{"CRITICAL", "does not respond"}},

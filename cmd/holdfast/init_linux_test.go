@@ -318,3 +318,17 @@ func TestInit_GrowsToThreeUnderLoad(t *testing.T) {
 		}
 	}
 }
+
+func TestFinishUpgrade_AsksOnlyInATerminal(t *testing.T) {
+	t.Parallel()
+	needed.Time(t)
+	s := newOneServer(t)
+	s.setUp()
+	inTerminal := func(answer, flags string) string {
+		return fmt.Sprintf("echo %s | %s -qec 'holdfast cluster finish-upgrade %s' /dev/null", answer, needed.Program(t, "script"), flags)
+	}
+	s.run(inTerminal("no", ""), 1, "You can't roll back")
+	s.run(inTerminal("yes", ""), 0, "the upgrade is finished")
+	s.run(inTerminal("no", "--yes"), 0, "the upgrade is finished")
+	s.run("echo no | holdfast cluster finish-upgrade", 0, "the upgrade is finished")
+}

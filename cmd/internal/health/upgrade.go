@@ -34,6 +34,15 @@ func Upgrade(s clusterstatus.Status) []Finding {
 		"you can still roll back the upgrade, and %s waits, because %s is down", describeLevel(s.FeatureLevel+1), s.Members[down].ID)}
 }
 
+// alignVersions says what to do about different releases. The newer nodes can go back only to a release that supports the
+// cluster's level.
+func alignVersions(s clusterstatus.Status) string {
+	if slices.ContainsFunc(s.Members, func(m clusterstatus.Member) bool { return m.FeatureLevel > 0 && m.FeatureLevel < s.FeatureLevel }) {
+		return "upgrade the older nodes, because the cluster has finished its upgrade"
+	}
+	return "upgrade the other nodes, or roll back the upgraded ones"
+}
+
 func describeLevel(level uint16) string {
 	return fmt.Sprintf("feature level %d (%s)", level, cmp.Or(waitsFor[level], "see the changelog"))
 }

@@ -43,3 +43,17 @@ func TestUpgrade_SaysWhetherARollbackIsPossible(t *testing.T) {
 		}
 	}
 }
+
+func TestDifferences_AdviseRollbackOnlyWhilePossible(t *testing.T) {
+	for level, isPossible := range map[uint16]bool{format.KnownLevel - 1: true, format.KnownLevel: false} {
+		s := healthy()
+		s.FeatureLevel = level
+		for i := range s.Members {
+			s.Members[i].FeatureLevel = format.KnownLevel
+		}
+		s.Members[2].Version, s.Members[2].FeatureLevel = "older", format.KnownLevel-1
+		if f := Differences(s)[0]; f.Subject != "versions" || !strings.Contains(f.Remedy, "upgrade the") || strings.Contains(f.Remedy, "roll back") != isPossible {
+			t.Errorf("level %d: %+v", level, f)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,7 +37,9 @@ func (l *limits) judge(nodes []probed, status *clusterstatus.Status, now time.Ti
 	leader, unhealthy := "", []string(nil)
 	for _, n := range nodes {
 		f.addMetrics(n, now)
-		if n.problem != "" {
+		if !n.alive && allMembersAreReady(nodes) {
+			unhealthy = append(unhealthy, n.addr+" is no member's address: if its node was removed, take it out of --addr")
+		} else if n.problem != "" {
 			unhealthy = append(unhealthy, n.problem)
 		}
 		if n.leads {
@@ -113,6 +116,13 @@ func clusterSize(nodes []probed) (members int) {
 		}
 	}
 	return members
+}
+
+// allMembersAreReady reports whether every member has responded at one of the addresses. A removed node is never ready.
+func allMembersAreReady(nodes []probed) bool {
+	ready := slices.DeleteFunc(slices.Clone(nodes), func(n probed) bool { return !n.alive || n.problem != "" })
+	members := clusterSize(ready)
+	return members > 0 && countNodes(ready) >= members
 }
 
 // addMembers adds the figures of the members that run, and returns why members are not healthy.
