@@ -138,7 +138,10 @@ func (s *Server) RestoreSnapshot(c *request.Call) error {
 	}
 	ctx, cancel := c.DetachedContext()
 	defer cancel()
-	want := session.Restore{Sessions: sessions, Keys: withKeys}
+	want := session.Restore{Sessions: sessions, Keys: withKeys, FileKeys: map[session.KeyHash]string{}}
+	for _, k := range s.Keys.File() {
+		want.FileKeys[k.Hash()] = k.Name
+	}
 	done, err := s.Archives.Restore(ctx, &upload{body: c.Request.Body, control: control}, want)
 	if deadline := control.SetWriteDeadline(time.Now().Add(transferIdle)); err == nil {
 		err = deadline

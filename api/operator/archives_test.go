@@ -230,11 +230,11 @@ func TestRestore_AnySizeOnlyForOperators(t *testing.T) {
 	if !strings.HasPrefix(got.Body, `{"restored":3,"skipped_dead":2,"unchanged":1,"index":50,"cluster":"0000000000000099","took_ms":`) {
 		t.Error(got.Body)
 	}
-	if string(s.restored) != archive || s.want != (session.Restore{Sessions: "none"}) || got.Header.Get("Holdfast-Index") != "0000000000000099.50" {
+	if string(s.restored) != archive || s.want.Sessions != "none" || s.want.Keys || got.Header.Get("Holdfast-Index") != "0000000000000099.50" {
 		t.Errorf("%d bytes, %+v, %v", len(s.restored), s.want, got.Header)
 	}
 	n.Do("PUT", "/cluster/snapshot/", "short", as, Bearer(n.Operator)).Want(200)
-	if string(s.restored) != "short" || s.want != (session.Restore{}) {
+	if string(s.restored) != "short" || s.want.Sessions != "" || s.want.Keys {
 		t.Errorf("%q %+v", s.restored, s.want)
 	}
 	if n.Do("PUT", "/cluster/snapshot/?sessions=all&keys=all", "short", as, Bearer(n.Operator)).Want(200); !s.want.Keys {

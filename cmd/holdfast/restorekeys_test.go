@@ -52,6 +52,18 @@ func TestRestore_SaysWhatIsMissingUntilKeysReturn(t *testing.T) {
 	mustSay(n, job, "snapshot list", exitDone)
 }
 
+// Otherwise, "keys revoke NAME" would revoke both keys.
+func TestRestore_RenamesAKeyWhoseNameIsInTheKeysFile(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "a")
+	lost := operated(nodetest.NewCluster(t, 1)).Nodes[0]
+	mustSay(lost, lost.Cluster.Operator, "keys create --role support --name dev-service", exitDone)
+	mustSay(lost, lost.Cluster.Operator, "snapshot save "+path, exitDone)
+
+	n := operated(nodetest.NewCluster(t, 1)).Nodes[0]
+	mustSay(n, n.Cluster.Operator, "snapshot restore --yes --sessions all --keys all "+path, exitDone, "is now called dev-service-2")
+}
+
 func TestRestore_NamesNoFlagThatARunningClusterRejects(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "a")

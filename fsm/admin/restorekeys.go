@@ -30,21 +30,47 @@ func (r *restorer) revokeKeys(ctx context.Context, keys []format.ArchivedKey) er
 
 // restoreKeys gives the cluster the archive's keys. It must run after the sessions are restored, or running
 // applications would find their users logged out. Revoked keys come first, because their limits decide who is who.
-func (r *restorer) restoreKeys(ctx context.Context, keys []format.ArchivedKey) error {
+func (r *restorer) restoreKeys(ctx context.Context, keys []format.ArchivedKey, inFile map[session.KeyHash]string) error {
 	if err := r.s.core.RequireCommand(ctx, format.CmdRestoreKey); err != nil {
 		return err
 	}
-	keys = slices.Clone(keys)
-	slices.SortStableFunc(keys, func(a, b format.ArchivedKey) int {
-		// If "app" is taken, it must not become "app-2" before the archive's own "app-2" has its name.
-		return cmp.Or(cmp.Compare(b.Key.Revoked, a.Key.Revoked), cmp.Compare(b.Key.Name, a.Key.Name))
-	})
+	table, err := r.read(ctx)
+	if err != nil {
+		return err
+	}
+	keys = withUnusedNames(keys, table.StoredKeys(), inFile)
+	slices.SortStableFunc(keys, func(a, b format.ArchivedKey) int { return cmp.Compare(b.Key.Revoked, a.Key.Revoked) })
 	for _, k := range keys {
 		if _, err := r.propose(ctx, format.CmdRestoreKey, &format.RestoreKeyBody{Restore: r.id, ArchivedKey: k}); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// withUnusedNames returns a copy of the archive's keys, with a suffix for each valid one whose name another key has.
+// The state machine does that too, but it knows neither the keys file nor the archive's other keys.
+func withUnusedNames(keys []format.ArchivedKey, stored *session.StoredKeys, inFile map[session.KeyHash]string) []format.ArchivedKey {
+	taken := stored.ValidNames()
+	for hash, name := range inFile {
+		isArchived := slices.ContainsFunc(keys, func(k format.ArchivedKey) bool { return k.Hash == hash })
+		if !isArchived && !stored.Revoked(hash) {
+			taken = append(taken, name)
+		}
+	}
+	reserved := slices.Clone(taken) // "app" must not become "app-2" if the archive has an "app-2"
+	for _, k := range keys {
+		if k.Key.Valid() {
+			reserved = append(reserved, k.Key.Name)
+		}
+	}
+	keys = slices.Clone(keys)
+	for i, k := range keys {
+		if k.Key.Valid() && slices.Contains(taken, k.Key.Name) {
+			keys[i].Key.Name = session.UnusedKeyName(k.Key.Name, reserved)
+		}
+	}
+	return keys
 }
 
 // describeKeys says what has become of the archive's valid keys.
