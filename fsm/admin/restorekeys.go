@@ -29,7 +29,8 @@ func (r *restorer) revokeKeys(ctx context.Context, keys []format.ArchivedKey) er
 }
 
 // restoreKeys gives the cluster the archive's keys. It must run after the sessions are restored, or running
-// applications would find their users logged out. Revoked keys come first, because their limits decide who is who.
+// applications would find their users logged out. The keys of tenants come first, including revoked ones, because they
+// decide who is who for all other keys.
 func (r *restorer) restoreKeys(ctx context.Context, keys []format.ArchivedKey, inFile map[session.KeyHash]string) error {
 	if err := r.s.core.RequireCommand(ctx, format.CmdRestoreKey); err != nil {
 		return err
@@ -39,7 +40,7 @@ func (r *restorer) restoreKeys(ctx context.Context, keys []format.ArchivedKey, i
 		return err
 	}
 	keys = withUnusedNames(keys, table.StoredKeys(), inFile)
-	slices.SortStableFunc(keys, func(a, b format.ArchivedKey) int { return cmp.Compare(b.Key.Revoked, a.Key.Revoked) })
+	slices.SortStableFunc(keys, func(a, b format.ArchivedKey) int { return cmp.Compare(b.Key.TenantID, a.Key.TenantID) })
 	for _, k := range keys {
 		if _, err := r.propose(ctx, format.CmdRestoreKey, &format.RestoreKeyBody{Restore: r.id, ArchivedKey: k}); err != nil {
 			return err

@@ -187,3 +187,23 @@ func TestRestoreKey_NeedsItsFinishedRestore(t *testing.T) {
 		t.Errorf("a restore into a running cluster has turned %+v into %+v", body.Key, k)
 	}
 }
+
+// A plain key's logouts and erasures spare only the tenants that are known to have keys.
+func TestRestoreKeys_PlainKeysComeAfterThoseOfTenants(t *testing.T) {
+	const plain = newOperator + 1
+	lost, _ := lostCluster(t)
+	must.Get(lost.CreateKey(t.Context(), CreateKey(plain, "web", "service")))(t)
+	archive := lost.Saved()
+	for commands, isDone := 0, false; !isDone; commands++ {
+		m := newCluster(t).Members[0]
+		ctx, cancel := context.WithCancel(t.Context())
+		m.ReopenOn(&interrupted{Member: m, left: commands, cancel: cancel})
+		_, err := restoreWithKeys(ctx, m, archive, "all")
+		cancel()
+		isDone = err == nil
+		keys := m.StoredKeys().ByHash
+		if keys[KeyHash(plain)].Valid() && (keys[KeyHash(lostApp)].TenantID == "" || keys[KeyHash(lostFormer)].TenantID == "") {
+			t.Errorf("after %d commands, the plain key works, but a tenant is unknown", commands)
+		}
+	}
+}
