@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
@@ -11,6 +12,34 @@ import (
 
 var errKeysNeedLostCluster = session.ErrInvalidRequest.With("nothing was changed: keys=all is only for the restore " +
 	"of a lost cluster into empty nodes: see docs/backups.md#restore-a-lost-cluster")
+
+// applyKeys applies the archive's revocations, restores its keys if they are wanted, and describes the result. If the
+// archive's cluster had revoked the key of this request, that revocation comes last, because it ends ctx.
+func (r *restorer) applyKeys(ctx context.Context, keys []format.ArchivedKey, want session.Restore) ([]session.RestoredKey, error) {
+	var own, others []format.ArchivedKey
+	caller, inFile := session.CredentialOf(ctx), maps.Clone(want.FileKeys)
+	for _, k := range keys {
+		if caller != nil && k.Hash == caller.Key.Hash && k.Key.Revoked != 0 {
+			own = append(own, k)
+			delete(inFile, k.Hash) // its name will be free
+		} else {
+			others = append(others, k)
+		}
+	}
+	if err := r.revokeKeys(ctx, others); err != nil {
+		return nil, err
+	}
+	if want.Keys {
+		if err := r.restoreKeys(ctx, others, inFile); err != nil {
+			return nil, err
+		}
+	}
+	described, err := r.describeKeys(ctx, keys)
+	if err != nil {
+		return nil, err
+	}
+	return described, r.revokeKeys(context.WithoutCancel(ctx), own)
+}
 
 // revokeKeys revokes the keys that the archive's cluster had revoked, because the keys file of a new node may still
 // list them. The key of this request may be among them, so the commands don't depend on it.

@@ -207,3 +207,21 @@ func TestRestoreKeys_PlainKeysComeAfterThoseOfTenants(t *testing.T) {
 		}
 	}
 }
+
+// A node cancels a request as soon as its key is revoked.
+func TestRestoreKeys_RevokesTheRequestsOwnKeyLast(t *testing.T) {
+	const own = newOperator + 1
+	lost, _ := lostCluster(t)
+	must.Get(lost.RevokeKey(t.Context(), session.RevokeKey{Hash: KeyHash(own), Name: "app", Role: "operator"}))(t)
+	m := newCluster(t).Members[0]
+	credential := &session.Credential{Key: session.KeyRef{Hash: KeyHash(own)}, Check: func() error {
+		if m.StoredKeys().Revoked(KeyHash(own)) {
+			return session.ErrKeyRevoked
+		}
+		return nil
+	}}
+	done, err := restoreWithKeys(session.WithCredential(t.Context(), credential), m, lost.Saved(), "all")
+	if err != nil || !cmp.Equal(allKeysBack, done.Keys) || credential.Check() == nil {
+		t.Errorf("%v, with the keys %+v", err, m.StoredKeys().ByHash)
+	}
+}
