@@ -47,7 +47,8 @@ func TestRestore_SaysWhatIsMissingUntilKeysReturn(t *testing.T) {
 	mustSay(n, operator, restore+" --sessions all", exitDone,
 		"2 API key(s) (job, shop): to bring them back, repeat this command with --keys all", "1 event(s)", "keys.json")
 	shopGets(http.StatusUnauthorized)
-	mustSay(n, operator, restore+" --sessions all --keys all", exitDone, "acme", "works again", "restored 2 API key(s)", "shop is now called shop-2")
+	mustSay(n, operator, restore+" --sessions all --keys all", exitDone, "acme", "works again", "restored 2 API key(s)", "shop is now called shop-2",
+		"The earlier run restored 1 session(s)")
 	shopGets(http.StatusOK)
 	mustSay(n, job, "snapshot list", exitDone)
 }

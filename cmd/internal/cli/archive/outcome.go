@@ -29,7 +29,8 @@ func (v *Info) printKeys(w io.Writer) {
 		rows = append(rows, []any{k.Name, k.Role, tenant, strings.Join(k.Namespaces, ",")})
 	}
 	output.WriteTable(w, []any{"API key", "role", "tenant", "namespaces"}, rows)
-	fmt.Fprintf(w, "\nThese %d key(s) will work in this cluster. A key that was revoked after %s works again.\n\n",
+	fmt.Fprintf(w, "\nThese %d key(s) will work in this cluster, unless it has revoked them. "+
+		"A key that the lost cluster revoked after %s works again.\n\n",
 		len(keys), v.Time.UTC().Format(time.RFC3339))
 }
 
@@ -51,7 +52,10 @@ func (r *Restore) printOutcome(w io.Writer, info *Info, done operator.RestoreRes
 	case !done.Repeated:
 		fmt.Fprintf(w, "restored %s; unchanged: %s\n",
 			counted(done.Restored, sessions.Restored, apart), counted(done.Unchanged, sessions.Unchanged, apart))
-	case done.Restored == 0 || r.Want.Keys:
+	case r.Want.Keys: // the earlier run may be this command's own, on a node that has died
+		fmt.Fprintf(w, "This backup was already restored, so no session or item changed this time. The earlier run restored %s.\n",
+			counted(done.Restored, sessions.Restored, apart))
+	case done.Restored == 0:
 		fmt.Fprintln(w, "This backup was already restored, so no session or item changed this time.")
 	default:
 		fmt.Fprintln(w, "This backup was already restored, so no session or item changed this time.\n"+
