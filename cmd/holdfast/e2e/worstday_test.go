@@ -112,12 +112,12 @@ func TestRestore_OldEncryptedBackupUndoesNoDecision(t *testing.T) {
 
 	c.says(exitFailed, "snapshot restore --yes "+backup, "nothing was changed", "add --identity")
 	c.says(exitFailed, "snapshot restore --yes "+backup+" --identity "+wrong, "nothing was changed", "other keys")
-	c.says(exitFailed, "snapshot restore --yes "+backup+" --identity "+identity, "left as they are (1 in", "only with --sessions revert")
+	c.says(exitFailed, "snapshot restore --yes "+backup+" --identity "+identity, "1 Redis value(s) and item(s) without an owner", "only with --sessions revert")
 	if got := redis(c, "GET", "cart"); got != "spoiled" {
 		t.Errorf("without --sessions revert, the value is %q", got)
 	}
 	said := c.says(exitDone, "snapshot restore --yes --sessions revert "+backup+" --identity "+identity, "The webhook "+hook, "a login that has ended")
-	if strings.Contains(said, "left as they are") || strings.Contains(said, "stay in force") {
+	if strings.Contains(said, "to revert them too") || strings.Contains(said, "stay in force") {
 		t.Error(said)
 	}
 	if got := c.nodes[0].ask("GET", "/cluster/webhooks/"+hook+"/", "Bearer "+c.Operator, ""); got.Member(t, "enabled") != false || redis(c, "GET", "cart") != "good" {
