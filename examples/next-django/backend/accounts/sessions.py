@@ -31,7 +31,10 @@ def update_team(tenant_id: UUID) -> None:
 
 def repair_sessions(user: User, session: UserSession | None) -> None:
     """Updates the user's sessions if this one's copy is outdated. Django logs a failure, and the request succeeds."""
-    if session and any(session.data.get(key) != value for key, value in session_data(user).items()):
+    if not session:
+        return
+    has_left_team = session.tenant_id not in (None, str(user.tenant_id))
+    if has_left_team or any(session.data.get(key) != value for key, value in session_data(user).items()):
         update_after_commit(User.objects.filter(pk=user.pk), robust=True)
 
 
