@@ -78,9 +78,9 @@ export async function launch(engine: Engine): Promise<Browser> {
   process.setMaxListeners(0).prependListener("exit", kill).on("exit", removeHome);
 
   let base = `http://127.0.0.1:${port}`;
-  async function send<Result>(method: string, path: string, body?: object): Promise<Result> {
+  async function send<Result>(method: string, path: string, body?: object, ms = 90_000): Promise<Result> {
     const headers = { "Content-Type": "application/json" };
-    const signal = AbortSignal.timeout(90_000);
+    const signal = AbortSignal.timeout(ms);
     const response = await fetch(base + path, { method, headers, body: JSON.stringify(body), signal });
     const { value } = await response.json();
     if (!response.ok) throw new Error(`${engine}: ${path}: ${value.error}: ${value.message}`);
@@ -91,10 +91,13 @@ export async function launch(engine: Engine): Promise<Browser> {
   const capabilities = { alwaysMatch: { pageLoadStrategy: "none", timeouts: { script: 15_000 }, ...options[engine] } };
   base += `/session/${(await send<{ sessionId: string }>("POST", "/session", { capabilities })).sessionId}`;
 
+  // Firefox runs a script in a sandbox, whose objects and promises the page can't use. The page's eval leaves it.
+  const run = <Result>(expression: string, ms?: number): Promise<Result> =>
+    send("POST", "/execute/sync", { script: "return window.eval(arguments[0])", args: [expression] }, ms);
   const browser: Browser = {
-    // Firefox runs a script in a sandbox, whose objects and promises the page can't use. The page's eval leaves it.
-    run: (expression) => send("POST", "/execute/sync", { script: "return window.eval(arguments[0])", args: [expression] }),
-    waitFor: (expression, ms) => until(() => browser.run(`Boolean(${expression})`), expression, ms),
+    run,
+    // WebKit may never respond to a script that arrives during a navigation, so leave time to ask again.
+    waitFor: (expression, ms) => until(() => run(`Boolean(${expression})`, 20_000), expression, ms),
     async goto(url) {
       await browser.waitFor("window.isFormer = true");
       await send("POST", "/url", { url });
