@@ -287,7 +287,9 @@ func (b *batchResult) record(s *Server, r *http.Request) {
 		}
 	}()
 	b.header = make(http.Header)
-	s.serve(b, r, nil)
+	c := s.calls.Begin(b, r, nil)
+	c.JoinBatch(b)
+	s.serve(c)
 }
 
 func (b *batchResult) appendTo(dst []byte) []byte {

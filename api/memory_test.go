@@ -1,6 +1,7 @@
 package api_test
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -94,15 +95,16 @@ func TestMemory_BurstWaitsInSockets(t *testing.T) {
 func TestMemory_StalledUploadsLoseTheirPlaces(t *testing.T) {
 	for name, c := range map[string]struct {
 		hasKey bool
+		puts   int
 		waits  time.Duration
-	}{"of the app": {true, time.Second}, "of strangers": {false, 0}} {
+	}{"a few": {true, 12, 100 * time.Millisecond}, "more than the pool holds": {true, 44, 1400 * time.Millisecond}, "of strangers": {false, 44, 0}} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				n, authorization := NewNodeInMemory(t, nil), ""
 				if c.hasKey {
 					authorization = Bearer(n.Service)
 				}
-				upload(t, n, 12, 1, authorization)
+				upload(t, n, c.puts, 1, authorization)
 				began := time.Now()
 				n.Do("PUT", "/api/items/ns/k/", strings.Repeat("x", 500_000), Bearer(n.Service), TTL(60)).Want(201)
 				if waited := time.Since(began); waited != c.waits {
@@ -177,8 +179,8 @@ func TestMemory_RequestsThatHaveWaitedSucceed(t *testing.T) {
 		time.AfterFunc(time.Second, takePlaces(n.Config.Budget, budget.Saves, len(value)))
 		n.Do("PUT", "/api/items/ns/warm/", "v", Bearer(n.Service), TTL(60)).Want(201) // HTTP/2 uses this connection for all
 		var puts sync.WaitGroup
-		for range 20 {
-			puts.Go(func() { n.Do("PUT", "/api/items/ns/k/", value, Bearer(n.Service), TTL(60)) })
+		for range 127 { // with the login, all streams of an HTTP/2 connection
+			puts.Go(func() { n.Do("PUT", "/api/items/ns/k/", value[:300_000], Bearer(n.Service), TTL(60)) })
 		}
 		synctest.Wait()
 		began := time.Now()
@@ -188,6 +190,7 @@ func TestMemory_RequestsThatHaveWaitedSucceed(t *testing.T) {
 		if puts.Wait(); time.Since(began) != time.Second {
 			t.Errorf("the uploads took %v", time.Since(began))
 		}
+		n.Do("PUT", "/api/items/ns/k/", value, Bearer(n.Service), TTL(60)).Want(200)
 		time.AfterFunc(time.Second, takePlaces(n.Config.Budget, budget.Results, 1<<20, 4<<20))
 		response := n.Do("POST", "/api/batch/", sameCalls(4, `{"method":"GET","path":"/api/items/ns/k/"}`), Bearer(n.Service)).Want(200)
 		Same(t, 4, strings.Count(string(response.Body), value))
@@ -207,10 +210,49 @@ func TestMemory_SlowReadersLoseTheirPlaces(t *testing.T) {
 			synctest.Wait()
 		}
 		began := time.Now()
-		if n.Do("GET", "/api/items/ns/k/", "", Bearer(n.Service)).Want(200); time.Since(began) != time.Second {
+		if n.Do("GET", "/api/items/ns/k/", "", Bearer(n.Service)).Want(200); time.Since(began) != 100*time.Millisecond {
 			t.Errorf("the read waited for %v", time.Since(began))
 		}
 	})
+}
+
+func TestMemory_SlowLinkLosesNoRequest(t *testing.T) {
+	value := strings.Repeat("x", 300_000)
+	for name, request := range map[string]string{
+		"saves": "PUT /api/items/ns/k/ HTTP/1.1\r\nHost: x\r\n%s\r\nHoldfast-TTL: 60\r\nContent-Length: 300000\r\n" + Closing + "\r\n" + value,
+		"reads": "GET /api/items/ns/k/ HTTP/1.1\r\nHost: x\r\n%s\r\n" + Closing + "\r\n",
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := NewNodeInMemory(t, nil)
+				n.Do("PUT", "/api/items/ns/k/", value, Bearer(n.Service), TTL(60)).Want(201)
+				var clients sync.WaitGroup
+				for range 50 {
+					connection := Must(n.Connect())
+					defer connection.Close()
+					clients.Go(func() {
+						go func() {
+							_, _ = io.Copy(connection, slowReader{strings.NewReader(fmt.Sprintf(request, Bearer(n.Service)))})
+						}()
+						got, _ := io.ReadAll(slowReader{connection})
+						if !bytes.HasPrefix(got, []byte("HTTP/1.1 200")) || name == "reads" && !bytes.HasSuffix(got, []byte(value)) {
+							t.Errorf("got %d bytes: %.300s", len(got), got)
+						}
+					})
+				}
+				clients.Wait()
+			})
+		})
+	}
+}
+
+// slowReader delivers 100 KB per second.
+type slowReader struct{ io.Reader }
+
+func (r slowReader) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p[:min(len(p), 4000)])
+	time.Sleep(time.Duration(n) * 10 * time.Microsecond)
+	return n, err
 }
 
 func TestMemory_BatchesShareTheirGoroutines(t *testing.T) {

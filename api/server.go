@@ -21,7 +21,6 @@ import (
 	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/api/items"
 	"github.com/holdfastdb/holdfast/api/operator"
-	"github.com/holdfastdb/holdfast/session"
 )
 
 // maxHTTP2HeadBytes is the limit that net/http applies to HTTP/2 heads. Its response to a larger head is not a problem
@@ -33,6 +32,7 @@ const maxHTTP2HeadBytes = 64 << 10
 const http2WriteTimeout = 30 * time.Second
 
 // http2Config lets every stream of a connection fill its buffer. Otherwise, bodies that wait for memory would block the others.
+// Go documents a limit of 4 MiB for the connection's buffer, but accepts more: TestMemory_RequestsThatHaveWaitedSucceed checks that.
 var http2Config = http.HTTP2Config{
 	MaxConcurrentStreams: 128, MaxReceiveBufferPerStream: 64 << 10, MaxReceiveBufferPerConnection: 128 * 64 << 10, WriteByteTimeout: http2WriteTimeout,
 }
@@ -114,7 +114,7 @@ func New(cfg Config, services Services, cluster Cluster) (*Server, error) {
 // Handler returns the HTTP handler, for tests and for servers other than Serve. Malformed HTTP/1 heads (two body
 // lengths, bare line feeds, folded headers) are rejected by Serve only, because a handler cannot see them.
 func (s *Server) Handler() http.Handler {
-	return withCORS(s.cfg.CORSOrigins, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.serve(w, r, nil) }))
+	return withCORS(s.cfg.CORSOrigins, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.serve(s.calls.Begin(w, r, nil)) }))
 }
 
 // Serve accepts connections on ln, with TLS if configured, until Shutdown is called. Then it closes ln and returns nil.
@@ -172,11 +172,10 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	return err
 }
 
-// serve handles one request: it creates the call, finds the route and runs the handler. If one of these steps fails,
-// serve responds with a problem document. The argument "staff" is nil unless the request comes from the console.
-func (s *Server) serve(w http.ResponseWriter, r *http.Request, staff *auth.Staff) {
-	c := s.calls.Begin(w, r, staff)
+// serve handles one call: it finds the route and runs the handler. If one of these steps fails, serve responds with a problem document.
+func (s *Server) serve(c *request.Call) {
 	defer c.End()
+	sent := c.Request.Context()
 	s.metrics.inFlight.Add(1)
 	var endSpan func(Traced)
 	defer func() { s.finishCall(c, endSpan, recover()) }()
@@ -185,7 +184,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, staff *auth.Staff
 	if err == nil {
 		err = s.handle(c)
 	}
-	if err != nil && belongsAlone(r.Context(), err) {
+	if err != nil && belongsAlone(sent, err) {
 		err = c.Send(http.StatusTooEarly, nil)
 	}
 	if err != nil {
@@ -251,7 +250,7 @@ func (s *Server) handle(c *request.Call) error {
 // go on.
 func (s *Server) ServeStaff(w http.ResponseWriter, r *http.Request, staff auth.Staff) {
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(s.cfg.WriteTimeout)) // the console doesn't know RequestTimeout
-	s.serve(w, r, &staff)
+	s.serve(s.calls.Begin(w, r, &staff))
 }
 
 // trimValues removes the white space around header values, which net/http does only for HTTP/1.
@@ -265,17 +264,18 @@ func trimValues(header http.Header) {
 	}
 }
 
-// checkHeadSize applies httpconn.MaxHeadBytes to a request that net/http has parsed. HTTP/2 needs this check, because package
+// checkHeadSize applies the limits of httpconn to a request that net/http has parsed. HTTP/2 needs this check, because package
 // httpconn checks only heads of HTTP/1.
 func checkHeadSize(r *http.Request) error {
-	size := len(r.Method) + len(r.RequestURI) + len(r.Host) + 24
+	size, headers := len(r.Method)+len(r.RequestURI)+len(r.Host)+24, 1 // with Host
 	for name, values := range r.Header {
+		headers += len(values)
 		for _, value := range values {
 			size += len(name) + len(value) + 4
 		}
 	}
-	if size > httpconn.MaxHeadBytes {
-		return session.ErrHeadersTooLarge.With("the request's headers exceed the limit of %d bytes", httpconn.MaxHeadBytes)
+	if size > httpconn.MaxHeadBytes || headers > httpconn.MaxHeaders {
+		return request.ErrHeadTooLarge
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package api_test
 import (
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -24,6 +25,12 @@ func TestTLS_ServesHTTP1AndHTTP2(t *testing.T) {
 		Same(t, protocol, response.Proto)
 		n.Do("GET", "/nothing", "").Want(404)
 		n.Do("GET", "/livez", "", "X: "+strings.Repeat("a", httpconn.MaxHeadBytes)).Want(431)
+		headers := make([]string, httpconn.MaxHeaders)
+		for i := range headers {
+			headers[i] = fmt.Sprintf("X-%d: a", i)
+		}
+		n.Do("GET", "/livez", "", headers[5:]...).Want(200)
+		n.Do("GET", "/livez", "", headers...).Want(431)
 	}
 }
 

@@ -132,9 +132,10 @@ func TestConn_RejectsOversizedHeads(t *testing.T) {
 	if a := n.Raw(fits); len(a) != 1 || a[0].Status != 200 {
 		t.Fatalf("a head of %d bytes: %+v", len(fits), a)
 	}
+	n.Raw("GET /livez HTTP/1.1\r\nHost: x\r\n" + Closing + strings.Repeat("A: b\r\n", httpconn.MaxHeaders-2) + "\r\n")[0].Want(200)
 	for name, request := range map[string]string{
 		"one byte more": strings.Replace(fits, "X: ", "X: a", 1),
-		"many headers":  "GET /livez HTTP/1.1\r\nHost: x\r\n" + strings.Repeat("A: b\r\n", 10_000) + "\r\n",
+		"many headers":  "GET /livez HTTP/1.1\r\nHost: x\r\n" + strings.Repeat("A: b\r\n", httpconn.MaxHeaders),
 		"no end":        "GET /livez HTTP/1.1\r\nHost: x\r\nX: " + strings.Repeat("a", 2*httpconn.MaxHeadBytes),
 		"a long target": "GET /" + strings.Repeat("a", 2*httpconn.MaxHeadBytes) + " HTTP/1.1\r\nHost: x\r\n\r\n",
 		"a long cookie": "GET /livez HTTP/1.1\r\nHost: x\r\nCookie: " + strings.Repeat("a=b; ", 200<<10) + "\r\n\r\n",

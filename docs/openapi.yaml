@@ -104,7 +104,7 @@ info:
     no 401 has a `request_id`. If the leader changes during a write, that write may take effect and still get a 401 because its session
     has ended since.
 
-    A malformed request (two body lengths, a bare line feed, a folded header, more than 32 KiB of headers, or a transfer coding in HTTP/1.0)
+    A malformed request (two body lengths, a bare line feed, a folded header, more than 200 headers or 32 KiB of them, or a transfer coding in HTTP/1.0)
     gets a problem document, and the node closes the connection. An absolute URL that names another host gets 421.
 tags:
   - name: sessions

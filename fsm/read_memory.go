@@ -51,8 +51,8 @@ func (m *listedMachine) ViewInTurn(ctx context.Context, fn func(*machine.View) e
 
 // viewBatch reads one batch of a list. The lists of requests that only read take turns, but those of logouts and upkeep never wait.
 func viewBatch(ctx context.Context, table Reader, read func(*machine.View) error) error {
-	if ctx.Value(session.MeterKey{}) == nil {
-		return table.View(read)
+	if ctx.Value(session.QueueListsKey{}) == true {
+		return table.ViewInTurn(ctx, read)
 	}
-	return table.ViewInTurn(ctx, read)
+	return table.View(read)
 }

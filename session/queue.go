@@ -44,6 +44,9 @@ type Meter interface {
 // MeterKey is the key of a context's Meter.
 type MeterKey struct{}
 
+// QueueListsKey is the key under which a context has true if its lists may wait for the CPU. Those of logouts and upkeep may not.
+type QueueListsKey struct{}
+
 // Hold calls the context's Meter, if it has one. A read calls it before it copies more out of the table.
 func Hold(ctx context.Context, bytes int) error {
 	if meter, ok := ctx.Value(MeterKey{}).(Meter); ok {

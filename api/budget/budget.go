@@ -1,5 +1,6 @@
 // Package budget bounds the memory of a node's requests in progress, on all of its ports. A request that needs more than a little
-// takes a place in the queue for its kind and size, so it waits only for requests like itself.
+// takes a place in the queue for its kind and size, so it waits only for requests like itself. A slow client hands its place on,
+// and continues in an overflow pool.
 //
 // It knows no protocol. Requests can't deadlock, because each one waits only for a larger place than it holds, and never for its
 // input once it holds a place for results.
@@ -9,9 +10,10 @@ import (
 	"context"
 	"math"
 	"runtime"
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -40,7 +42,7 @@ const (
 // class describes the queue for requests of up to some size.
 type class struct {
 	bytes, places int
-	patience      time.Duration // how long a place may wait for its client in total, if other requests need it
+	stallTimeout  time.Duration // how long a client may keep a place without progress, if other requests need it
 }
 
 // classes gives each of the usual sizes 8 MiB, which is four times what a node commits at once. Copies and garbage multiply that. The limits of
@@ -54,24 +56,29 @@ var classes = [...]class{
 	{math.MaxInt, 1, 10 * time.Second},
 }
 
+// overflowBytes is what the slow clients of one kind may hold without a place.
+const overflowBytes = 16 << 20
+
 // Budget has the places of one node.
 type Budget struct{ queues [kinds][len(classes)]queue }
 
 type queue struct {
 	class
-	taken   chan struct{}
-	waiting atomic.Int64
+	taken    chan struct{}
+	waiting  atomic.Int64
+	overflow *semaphore.Weighted // counts bytes; shared by the queues of one kind
 }
 
 // New returns a budget with all places free.
 func New() *Budget {
 	b := new(Budget)
 	for kind := range kinds {
+		overflow := semaphore.NewWeighted(overflowBytes)
 		for i, class := range classes {
 			if kind == Results && class.bytes < math.MaxInt { // results need fewer copies than saves
 				class.places *= 2
 			}
-			b.queues[kind][i].class, b.queues[kind][i].taken = class, make(chan struct{}, class.places)
+			b.queues[kind][i] = queue{class: class, taken: make(chan struct{}, class.places), overflow: overflow}
 		}
 	}
 	return b
@@ -82,9 +89,11 @@ type Share struct {
 	Budget *Budget
 	Kind   Kind // of the next place that it takes
 
-	place      *queue
-	wanted     int           // the bytes that Hold has last rejected
-	clientTime time.Duration // spent waiting for the client, with the current place
+	place       *queue
+	bytes       int  // the most that the request has asked for, with the current place
+	overflowing bool // the bytes count toward place.overflow, and the place is free again
+	wanted      int  // the bytes that Hold has last rejected
+	client      clientTime
 }
 
 // Held reports whether the share has a place.
@@ -92,13 +101,17 @@ func (s *Share) Held() bool { return s.place != nil }
 
 // Fits reports whether the request may hold this many bytes in total. It takes a place if it needs one and one is free, but never waits.
 func (s *Share) Fits(bytes int) bool {
-	if bytes <= FreeInput || s.Kind == Results && bytes <= FreeResults || s.Held() && bytes <= s.place.bytes {
+	if bytes <= FreeInput || s.Kind == Results && bytes <= FreeResults || bytes <= s.bytes {
+		return true
+	}
+	if s.Held() && !s.overflowing && bytes <= s.place.bytes {
+		s.bytes = bytes
 		return true
 	}
 	q := s.queueFor(bytes)
 	select {
 	case q.taken <- struct{}{}:
-		s.moveTo(q)
+		s.moveTo(q, bytes)
 		return true
 	default:
 		return false
@@ -115,7 +128,7 @@ func (s *Share) Reserve(ctx context.Context, bytes int, limit time.Duration) err
 	defer q.waiting.Add(-1)
 	select {
 	case q.taken <- struct{}{}:
-		s.moveTo(q)
+		s.moveTo(q, bytes)
 		// Go runs a woken goroutine ahead of those that the network has woken. With places changing hands all the time, Raft and
 		// logins would wait for seconds.
 		runtime.Gosched()
@@ -134,17 +147,20 @@ func (s *Share) queueFor(bytes int) *queue {
 	return &s.Budget.queues[s.Kind][i]
 }
 
-func (s *Share) moveTo(q *queue) {
+func (s *Share) moveTo(q *queue, bytes int) {
 	s.Release()
-	s.place = q
+	s.place, s.bytes = q, bytes
 }
 
 // Release gives up the share's place, if it has one.
 func (s *Share) Release() {
-	if s.Held() {
+	switch {
+	case s.overflowing:
+		s.place.overflow.Release(int64(s.bytes))
+	case s.Held():
 		<-s.place.taken
-		s.place, s.clientTime = nil, 0
 	}
+	s.place, s.bytes, s.overflowing, s.client = nil, 0, false, clientTime{}
 }
 
 // Hold implements session.Meter.
@@ -160,38 +176,4 @@ func (s *Share) Hold(bytes int) error {
 func (s *Share) Await(ctx context.Context) error {
 	s.Release()
 	return s.Reserve(ctx, s.wanted, session.MaxQueueTime)
-}
-
-// recheckInterval is how often a place whose patience has ended checks whether another request needs it.
-const recheckInterval = 100 * time.Millisecond
-
-// TimeClient begins a wait for the client, which the returned function ends. If a slow client keeps the place from other requests
-// for too long, TimeClient calls abort, which must interrupt the wait. It never does that after stop has returned.
-func (s *Share) TimeClient(abort func()) (stop func()) {
-	if !s.Held() {
-		return func() {}
-	}
-	var mu sync.Mutex
-	var timer *time.Timer // nil after stop
-	began, place := time.Now(), s.place
-	mu.Lock()
-	defer mu.Unlock()
-	timer = time.AfterFunc(place.patience-s.clientTime, func() {
-		mu.Lock()
-		defer mu.Unlock()
-		switch {
-		case timer == nil:
-		case place.waiting.Load() == 0:
-			timer.Reset(recheckInterval)
-		default:
-			abort()
-		}
-	})
-	return func() {
-		mu.Lock()
-		defer mu.Unlock()
-		timer.Stop()
-		timer = nil
-		s.clientTime += time.Since(began)
-	}
 }

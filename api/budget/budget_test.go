@@ -61,36 +61,3 @@ func TestShare_AwaitLeavesItsPlaceToSmallerReads(t *testing.T) {
 		}
 	})
 }
-
-func TestTimeClient_AbortsOnlyIfOthersWait(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		b := New()
-		slow, aborted := fill(b, Saves, 1<<20)[0], make(chan time.Time, 1)
-		stop := slow.TimeClient(func() { aborted <- time.Now() })
-		time.Sleep(time.Minute)
-		began, other := time.Now(), Share{Budget: b}
-		err := other.Reserve(t.Context(), 1<<20, time.Second)
-		stop()
-		if after := (<-aborted).Sub(began); err != session.ErrNoMemory || after < 0 || after > recheckInterval {
-			t.Errorf("the client was aborted after %v, and the other request got %v", after, err)
-		}
-	})
-}
-
-func TestTimeClient_AddsUpShortWaits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		b := New()
-		slow, aborted := fill(b, Saves, 1<<20)[0], make(chan struct{}, 1)
-		go func() { _ = (&Share{Budget: b}).Reserve(t.Context(), 1<<20, time.Hour) }()
-		waits := 0
-		for ; len(aborted) == 0; waits++ {
-			stop := slow.TimeClient(func() { aborted <- struct{}{} })
-			time.Sleep(300 * time.Millisecond)
-			stop()
-			time.Sleep(time.Minute) // the node's own time doesn't count
-		}
-		if waits != 4 {
-			t.Errorf("the client was aborted in wait %d", waits)
-		}
-	})
-}

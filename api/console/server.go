@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/net/netutil"
 	"golang.org/x/time/rate"
 
+	"github.com/holdfastdb/holdfast/api/httpconn"
 	"github.com/holdfastdb/holdfast/api/limit"
 	"github.com/holdfastdb/holdfast/api/sso"
 	"github.com/holdfastdb/holdfast/session"
@@ -21,7 +21,6 @@ import (
 // Limits of the console's port. Staff are few, so these are much lower than those of the API's port.
 const (
 	maxConnections = 1024
-	maxHeadBytes   = 32 << 10
 	headTimeout    = 5 * time.Second
 	readTimeout    = 10 * time.Second
 	writeTimeout   = 15 * time.Second // package api replaces it on its routes
@@ -79,10 +78,13 @@ func New(cfg Config) (*Server, error) {
 	}
 	s.mux = s.routes()
 	s.http = http.Server{
-		Handler: s, TLSConfig: cfg.TLS,
+		Handler:           s,
 		ReadHeaderTimeout: headTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout,
 		HTTP2:          &http.HTTP2Config{WriteByteTimeout: stallTimeout},
-		MaxHeaderBytes: maxHeadBytes, ErrorLog: slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelDebug),
+		MaxHeaderBytes: httpconn.MaxHeadBytes, ErrorLog: slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelDebug),
+	}
+	if cfg.TLS != nil {
+		s.http.TLSConfig = httpconn.WithALPN(cfg.TLS)
 	}
 	return s, nil
 }
@@ -155,17 +157,28 @@ func setSecurityHeaders(h http.Header) {
 
 // Serve accepts connections until Shutdown is called. Then it returns nil.
 func (s *Server) Serve(ln net.Listener) error {
-	ln = netutil.LimitListener(ln, maxConnections)
-	var err error
+	limited := httpconn.Limit(ln, maxConnections, rejectHead)
+	serving := net.Listener(limited)
 	if s.cfg.TLS != nil {
-		err = s.http.ServeTLS(ln, "", "")
-	} else {
-		err = s.http.Serve(ln)
+		serving = limited.TLS(s.http.TLSConfig, false, headTimeout, s.cfg.Logger)
 	}
+	err := s.http.Serve(serving)
 	if errors.Is(err, http.ErrServerClosed) {
 		return nil
 	}
 	return fmt.Errorf("serve the console on %s: %w", ln.Addr(), err)
+}
+
+// rejectHead returns the response to a request that httpconn has rejected.
+func rejectHead(why httpconn.Rejection) []byte {
+	status, text := "400 Bad Request", "The request is not valid HTTP/1.1."
+	switch why {
+	case httpconn.HeadTooLarge:
+		status, text = "431 Request Header Fields Too Large", "The request's headers are too large. Delete this site's cookies."
+	case httpconn.PlainOnTLSPort:
+		text = "The console requires HTTPS. Open it with https://."
+	}
+	return fmt.Appendf(nil, "HTTP/1.1 %s\r\nContent-Type: text/plain\r\nConnection: close\r\n\r\n%s\n", status, text)
 }
 
 // Shutdown stops listening and waits for open requests until ctx ends. Then it closes the remaining connections.

@@ -9,6 +9,9 @@ import (
 // A login JWT of auth.MaxJWTBytes fits, together with the cookies of a site.
 const MaxHeadBytes = 32 << 10
 
+// MaxHeaders limits the number of a request's headers, because net/http needs about 100 bytes for each one, however short it is.
+const MaxHeaders = 200
+
 // Rejection is the reason why a request is rejected before net/http sees it.
 type Rejection uint8
 
@@ -96,6 +99,9 @@ func (s *headScan) line(line []byte) Rejection {
 		return NotRejected
 	}
 	s.lines++
+	if s.lines > 1+MaxHeaders {
+		return HeadTooLarge
+	}
 	if s.lines == 1 {
 		s.http10 = bytes.HasSuffix(line, []byte(" HTTP/1.0"))
 		return NotRejected

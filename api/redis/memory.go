@@ -144,16 +144,26 @@ func (c *conn) releaseResults() {
 	c.results.Release()
 }
 
-// timeClient begins a wait for the client, which the returned function ends. It closes the connection if a slow client keeps
-// its shares from others for too long.
-func (c *conn) timeClient() (stop func()) {
-	if !c.input.Held() && !c.results.Held() {
-		return func() {}
+func (c *conn) holdsMemory() bool { return c.input.Held() || c.results.Held() }
+
+// transmit sends replies, and times the client if the connection has a share.
+func (c *conn) transmit(replies []byte) error {
+	if c.holdsMemory() {
+		return budget.Write(c.net, replies, c.timeClient)
+	}
+	_, err := c.net.Write(replies)
+	return err
+}
+
+// timeClient is the connection's budget.Timer. It closes the connection if the client stalls with shares that others need.
+func (c *conn) timeClient() (stop func(bytes int)) {
+	if !c.holdsMemory() {
+		return func(int) {}
 	}
 	abort := func() {
-		c.srv.cfg.Logger.Warn("closed a redis connection whose slow client kept other large commands waiting", "client", c.socket.RemoteAddr())
+		c.srv.cfg.Logger.Warn("closed a redis connection whose stalled client kept other large commands waiting", "client", c.socket.RemoteAddr())
 		c.abort()
 	}
 	stopInput, stopResults := c.input.TimeClient(abort), c.results.TimeClient(abort)
-	return func() { stopInput(); stopResults() }
+	return func(bytes int) { stopInput(bytes); stopResults(bytes) }
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -157,12 +158,12 @@ func TestMemory_SlowClientsLoseTheirPlacesOnlyToOthers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inFakeTime(t, nil, func(t *testing.T, s *served, p *pipes) {
 				s.fill(t, 1, len(large))
-				for range map[string]int{"GET": 16, "SET": 8}[c.command[0]] {
+				for range map[string]int{"GET": 16, "SET": 8}[c.command[0]] + 33 { // the places and the overflow pool
 					slow := p.dial(t)
 					if name != "doesn't read" {
 						go func() { _, _ = io.Copy(io.Discard, slow.Conn) }()
 					}
-					must.Get(io.WriteString(slow.Conn, c.stalled))(t)
+					go func() { _, _ = io.WriteString(slow.Conn, c.stalled) }()
 				}
 				time.Sleep(20*time.Second + time.Millisecond) // nobody needs their places yet
 				began := time.Now()
@@ -172,6 +173,42 @@ func TestMemory_SlowClientsLoseTheirPlacesOnlyToOthers(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestMemory_SlowLinkLosesNoCommand(t *testing.T) {
+	large := strings.Repeat("x", 500_000)
+	set := "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$500000\r\n" + large + "\r\n"
+	for name, c := range map[string]struct{ command, reply string }{
+		"saves": {set, "+OK\r\n"},
+		"reads": {"GET k\r\n", "$500000\r\n" + large + "\r\n"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inFakeTime(t, nil, func(t *testing.T, _ *served, p *pipes) {
+				p.dial(t).do("SET", "k", large)
+				var clients sync.WaitGroup
+				for range 60 { // more than the places and the overflow pool hold
+					client := p.dial(t)
+					clients.Go(func() {
+						go func() { _, _ = io.Copy(client.Conn, slowReader{strings.NewReader(c.command)}) }()
+						got := make([]byte, len(c.reply))
+						if _, err := io.ReadFull(slowReader{client.Conn}, got); string(got) != c.reply {
+							t.Errorf("got %.20q and %v", got, err)
+						}
+					})
+				}
+				clients.Wait()
+			})
+		})
+	}
+}
+
+// slowReader delivers 100 KB per second.
+type slowReader struct{ io.Reader }
+
+func (r slowReader) Read(p []byte) (int, error) {
+	n, err := r.Reader.Read(p[:min(len(p), 4000)])
+	time.Sleep(time.Duration(n) * 10 * time.Microsecond)
+	return n, err
 }
 
 func TestMemory_PipelineGivesItsPlaceBack(t *testing.T) {

@@ -158,7 +158,8 @@ func limitTable(t *testing.T) string {
 		{"provider tokens", bytes(limits, "MaxProviderTokensBytes") + " per session; " + number("fsm", "maxJobs") + " refreshes at once per node"},
 		{"session label", bytes(limits, "MaxLabelBytes") + " bytes"},
 		{"user agent, IP address", bytes(limits, "MaxUserAgentBytes") + " and " + bytes(limits, "MaxIPBytes") + " bytes; longer values are truncated"},
-		{"request", "body " + bytes("api/internal/request", "MaxBodyBytes") + " (more for several items), headers " + bytes("api/httpconn", "MaxHeadBytes")},
+		{"request", "body " + bytes("api/internal/request", "MaxBodyBytes") + " (more for several items), " + number("api/httpconn", "MaxHeaders") +
+			" headers, with " + bytes("api/httpconn", "MaxHeadBytes") + " in total"},
 		{"item", "key " + bytes(limits, "MaxItemKeyBytes") + " bytes, value " + bytes(limits, "MaxItemBytes") + ", TTL " + kept(limits, "MaxAbsolute")},
 		{"items per request", number("api/items", "MaxItems") + ", totaling " + bytes("api/items", "MaxBodyBytes")},
 		{"Redis string or hash", bytes("session", "MaxValueBytes")},

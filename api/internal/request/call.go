@@ -101,6 +101,7 @@ type Call struct {
 	values [4]string
 
 	Streamed bool // the response is an event stream or an archive
+	batched  bool // see JoinBatch
 	NoRoom   bool // the request is for an event stream, and the node has reached its limit of those
 	// Scripted is set if the request has a credential that browsers never send on their own. So no page shows or embeds the response.
 	Scripted bool

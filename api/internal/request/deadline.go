@@ -16,6 +16,8 @@ type deadlineContext struct {
 	at     time.Time
 	meter  session.Meter
 
+	queuesLists bool // see session.QueueListsKey
+
 	once    sync.Once
 	started atomic.Bool // the next two fields are set
 	timed   context.Context
@@ -54,8 +56,11 @@ func (d *deadlineContext) Err() error {
 }
 
 func (d *deadlineContext) Value(key any) any {
-	if key == (session.MeterKey{}) {
+	switch key {
+	case session.MeterKey{}:
 		return d.meter
+	case session.QueueListsKey{}:
+		return d.queuesLists
 	}
 	if d.started.Load() {
 		return d.timed.Value(key)

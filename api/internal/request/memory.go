@@ -24,9 +24,14 @@ func (c *Call) memory() *shares {
 // Results returns the call's share for what it reads. A batch divides it among its calls.
 func (c *Call) Results() *budget.Share { return &c.memory().results }
 
-// MeterReads makes the call's large reads wait for memory. They must not run concurrently, and may get session.ErrNoMemory.
+// JoinBatch makes the call part of a batch, whose meter counts what the call reads.
+func (c *Call) JoinBatch(meter session.Meter) { c.batched, c.deadline.meter = true, meter }
+
+// MeterReads makes the call's large reads wait for memory, and its lists for the CPU. The reads must not run concurrently, and may
+// get session.ErrNoMemory.
 func (c *Call) MeterReads() {
-	if c.deadline.meter == nil {
+	c.deadline.queuesLists = true
+	if !c.batched {
 		c.deadline.meter = (*resultMeter)(c)
 	}
 }
@@ -45,8 +50,7 @@ func (m *resultMeter) Await(ctx context.Context) error { return (*Call)(m).Resul
 
 // reserveBody waits until the call may hold this much of its body. The rest of the body stays in the socket meanwhile.
 func (c *Call) reserveBody(bytes int) error {
-	_, batched := c.w.(session.Meter) // the batch's own body contains this one
-	if bytes <= budget.FreeInput || batched {
+	if bytes <= budget.FreeInput || c.batched { // a batch's own body contains those of its calls
 		return nil
 	}
 	body := &c.memory().body
@@ -74,7 +78,7 @@ func (c *Call) reserveBody(bytes int) error {
 	return nil
 }
 
-// receive reads a part of the body. It returns session.ErrNoMemory if the client is too slow for a place that others need.
+// receive reads a part of the body. It returns session.ErrNoMemory if the client stalls with a place that others need.
 func (c *Call) receive(into []byte) (int, error) {
 	if c.shares == nil {
 		return c.Request.Body.Read(into)
@@ -85,17 +89,22 @@ func (c *Call) receive(into []byte) (int, error) {
 		_ = http.NewResponseController(c.w).SetReadDeadline(time.Now())
 	})
 	n, err := c.Request.Body.Read(into)
-	if stop(); aborted {
+	if stop(n); aborted {
 		return n, session.ErrNoMemory
 	}
 	return n, err
 }
 
-// transmit writes the body of the response. It breaks off if the client is too slow for a place that others need.
+// transmit writes the body of the response. It breaks off if the client stalls with a place that others need.
+// An error means that the client has disconnected, so there is nobody to report it to.
 func (c *Call) transmit(body []byte) {
 	if c.shares != nil {
 		c.shares.body.Release()
-		defer c.shares.results.TimeClient(func() { _ = http.NewResponseController(c.w).SetWriteDeadline(time.Now()) })()
 	}
-	_, _ = c.w.Write(body) // an error means that the client has disconnected, so there is nobody to report it to
+	if c.shares == nil || !c.shares.results.Held() {
+		_, _ = c.w.Write(body)
+		return
+	}
+	abort := func() { _ = http.NewResponseController(c.w).SetWriteDeadline(time.Now()) }
+	_ = budget.Write(c.w, body, func() func(int) { return c.shares.results.TimeClient(abort) })
 }

@@ -91,7 +91,7 @@ var ProblemTypes = map[session.Code]problemType{
 	},
 	session.CodeHeadersTooLarge: {
 		Status: http.StatusRequestHeaderFieldsTooLarge, Title: "The headers are too large",
-		Help: "Headers are limited to 32 KiB. Large cookies are the usual cause.",
+		Help: "A request may have 200 headers, with 32 KiB in total. Large cookies are the usual cause.",
 	},
 	session.CodeNoLeader: {
 		Status: http.StatusServiceUnavailable, Title: "No leader", retryAfter: "1",
