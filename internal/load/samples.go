@@ -53,6 +53,12 @@ func (s *Samples) At(number uint64) Sample {
 	return Sample{user: random % users, Data: s.documents[random>>32%uint64(len(s.documents))]}
 }
 
+// UserID returns the session's user.
+func (s Sample) UserID() string { return "user-" + strconv.FormatUint(s.user, 10) }
+
+// TenantID returns the user's tenant.
+func (s Sample) TenantID() string { return "tenant-" + strconv.FormatUint(s.user%tenants, 10) }
+
 // AppendOwner appends the user and the tenant to a JSON object.
 func (s Sample) AppendOwner(to []byte) []byte {
 	to = append(to, `"user_id":"user-`...)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"time"
 
@@ -69,18 +70,6 @@ func (c *cluster) store(name string) store {
 	return s
 }
 
-// withActive selects the sessions that are read, evenly from all. A user makes many requests in a minute, and only the first one records
-// activity, which takes a write. Reads of all sessions at random would mostly measure these writes.
-func (b *bench) withActive(s store) store {
-	all, active := s.options.Tokens, s.options
-	active.Tokens = &load.Tokens{}
-	for i := range b.active {
-		_ = active.Tokens.Add(all.At(i * all.Len() / b.active)) // the token is valid
-	}
-	s.active = &active
-	return s
-}
-
 // chosen returns those of the cells that the flag -rows selects.
 func (b *bench) chosen(cells []cell) []cell {
 	return slices.DeleteFunc(slices.Clone(cells), func(c cell) bool { return !b.selected(c.name) })
@@ -92,25 +81,31 @@ func (b *bench) measureCells(ctx context.Context) error {
 	if len(chosen) == 0 {
 		return nil
 	}
-	c, err := b.startCluster(ctx, b.some, harness.ClusterConfig{})
-	if err != nil {
-		return err
-	}
-	stores := []store{b.withActive(c.store("Holdfast"))}
-	if b.against != "" {
-		other, err := b.startCluster(ctx, b.some, harness.ClusterConfig{Bin: b.against})
-		if err != nil {
-			return fmt.Errorf("-against: %w", err)
+	var stores []store
+	for _, ours := range []struct {
+		name   string
+		wanted bool
+		start  func() (*cluster, error)
+	}{
+		{"Holdfast", true, func() (*cluster, error) { return b.startCluster(ctx, b.some, harness.ClusterConfig{}) }},
+		{"other build", b.against != "", func() (*cluster, error) {
+			b.noteVersion(ctx, "other build", b.against, "version")
+			return b.startCluster(ctx, b.some, harness.ClusterConfig{Bin: b.against})
+		}},
+		{"large store", !b.small, func() (*cluster, error) { return b.openLargeStore(ctx) }},
+	} {
+		if !ours.wanted {
+			continue
 		}
-		b.noteVersion(ctx, "other build", b.against, "version")
-		stores = append(stores, b.withActive(other.store("other build")))
-	}
-	if !b.small {
-		large, err := b.openLargeStore(ctx)
+		c, err := ours.start()
 		if err != nil {
-			return fmt.Errorf("large store: %w", err)
+			return fmt.Errorf("%s: %w", ours.name, err)
 		}
-		stores = append(stores, b.withActive(large.store("large store")))
+		s, err := b.libraryStore(c, ours.name)
+		if err != nil {
+			return fmt.Errorf("%s: %w", ours.name, err)
+		}
+		stores = append(stores, s)
 	}
 	for _, name := range b.peers {
 		peer, err := b.startPeer(ctx, name)
@@ -141,8 +136,8 @@ func (b *bench) compare(ctx context.Context, c cell, stores []store) error {
 			if i > 0 {
 				text += fmt.Sprintf(" = %.2f × %s", value/first, stores[0].name)
 			}
-			note := fmt.Sprintf("median %s, 99th percentile %s (%s to %s); a request takes %.0f µs of CPU time",
-				milliseconds(m.P50), milliseconds(m.P99), milliseconds(m.P99Min), milliseconds(m.P99Max), m.CPU)
+			note := fmt.Sprintf("median %s, 99th percentile %s (%s to %s); a request takes %.0f µs of CPU time, and %.0f in the client",
+				milliseconds(m.P50), milliseconds(m.P99), milliseconds(m.P99Min), milliseconds(m.P99Max), m.CPU, m.ClientCPU)
 			if m.Errors > 0 {
 				note += fmt.Sprintf("; %d ERRORS", m.Errors)
 			}
@@ -187,7 +182,9 @@ func (b *bench) takeTurns(ctx context.Context, c cell, stores []store) ([]result
 	for turn := range turns {
 		for place := range stores {
 			i := (place + turn) % len(stores)
+			own := cpuOf([]int{os.Getpid()})
 			r, err := c.send(ctx, stores[i], lasts)
+			measured[i].ClientCPU += float64((cpuOf([]int{os.Getpid()}) - own).Microseconds())
 			if err != nil {
 				return nil, fmt.Errorf("%s of %s: %w", c.name, stores[i].name, err)
 			}
@@ -207,7 +204,7 @@ func (b *bench) takeTurns(ctx context.Context, c cell, stores []store) ([]result
 	for i, s := range stores {
 		m := &measured[i]
 		m.CPU = math.Round(float64((cpuOf(s.pids) - before[i]).Microseconds()) / requests[i])
-		m.PerSecond, m.P50 = math.Round(m.PerSecond), math.Round(m.P50)
+		m.PerSecond, m.P50, m.ClientCPU = math.Round(m.PerSecond), math.Round(m.P50), math.Round(m.ClientCPU/requests[i])
 		m.P99, m.P99Min, m.P99Max = results.Median(tails[i]), slices.Min(tails[i]), slices.Max(tails[i])
 	}
 	return measured, nil
@@ -220,9 +217,6 @@ func (c cell) send(ctx context.Context, s store, lasts time.Duration) (r load.Re
 		options = *s.active
 	}
 	options.Profile, options.Clients, options.RatePerSecond, options.Duration, options.Seed = c.profile, c.clients, c.rate, lasts, rand.Uint64()
-	if c.profile == load.Create {
-		options.Tokens = nil // other cells use only the sessions that were there before
-	}
 	if c.fills() {
 		options.Duration, options.Count = 0, uint64(math.Ceil(lasts.Seconds()*loginsPerSecond))
 	}

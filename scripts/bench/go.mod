@@ -4,6 +4,7 @@ go 1.26.0
 
 require (
 	github.com/holdfastdb/holdfast v0.0.0
+	github.com/holdfastdb/holdfast/client v0.0.0
 	github.com/nats-io/nats.go v1.56.0
 	golang.org/x/sys v0.51.0
 )
@@ -17,4 +18,7 @@ require (
 	golang.org/x/oauth2 v0.38.0 // indirect
 )
 
-replace github.com/holdfastdb/holdfast => ../..
+replace (
+	github.com/holdfastdb/holdfast => ../..
+	github.com/holdfastdb/holdfast/client => ../../client
+)

@@ -4,21 +4,22 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"fmt"
-	"io"
-	"net/http"
 	"time"
 
+	holdfast "github.com/holdfastdb/holdfast/client"
 	"github.com/holdfastdb/holdfast/internal/load"
 	"github.com/holdfastdb/holdfast/internal/testing/harness"
 )
 
-// visitedCluster sends the requests of Holdfast's client libraries: with the browser's details, and an Idempotency-Key for each write.
+// visitedCluster makes a visit's calls through the Go client.
 type visitedCluster struct {
-	*cluster
-	client *http.Client
-	idle   time.Duration
+	library library
+	idle    time.Duration
 }
+
+var fromBrowser = holdfast.ForClient(browserIP, browser)
 
 func (b *bench) startVisitedCluster(ctx context.Context, name, bin string, args ...string) (lifeStore, error) {
 	// A node creates its reserve file some time after its start, so the file could count as the sessions' disk space.
@@ -27,8 +28,11 @@ func (b *bench) startVisitedCluster(ctx context.Context, name, bin string, args 
 	if err != nil {
 		return lifeStore{}, err
 	}
-	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: peerClients, DisableCompression: true}}
-	s := lifeStore{store: c.store(name), visited: visitedCluster{c, client, b.idle}, kill: c.Kill}
+	l, err := newLibrary(c)
+	if err != nil {
+		return lifeStore{}, err
+	}
+	s := lifeStore{store: c.store(name), visited: visitedCluster{l, b.idle}, kill: c.Kill}
 	if s.empty, err = diskSpace(s.dirs...); err != nil {
 		return s, err
 	}
@@ -53,54 +57,28 @@ func tokenIn(response []byte) string {
 }
 
 func (c visitedCluster) login(ctx context.Context, v *visit) error {
-	response, err := c.send(ctx, v, http.MethodPost, "create", loginBody(v, c.idle))
-	v.token = tokenIn(response)
+	created, err := c.library[v.number%nodeCount].Create(ctx, newSession(v.sample, c.idle), fromBrowser)
+	if err == nil {
+		v.token = created.Token
+	}
 	return err
 }
 
+func (c visitedCluster) session(v *visit) *holdfast.UserSession {
+	return c.library[v.number%nodeCount].Session(v.token, fromBrowser)
+}
+
 func (c visitedCluster) read(ctx context.Context, v *visit) error {
-	_, err := c.send(ctx, v, http.MethodGet, "current", nil)
+	_, err := c.session(v).Get(ctx)
 	return err
 }
 
 func (c visitedCluster) update(ctx context.Context, v *visit, step uint64) error {
-	_, err := c.send(ctx, v, http.MethodPatch, "current", updateBody(step))
+	_, err := c.session(v).Update(ctx, json.RawMessage(updateBody(step)))
 	return err
 }
 
-func (c visitedCluster) logout(ctx context.Context, v *visit) error {
-	_, err := c.send(ctx, v, http.MethodDelete, "current", nil)
-	return err
-}
-
-func (c visitedCluster) send(ctx context.Context, v *visit, method, route string, body []byte) ([]byte, error) {
-	url := "http://" + c.Nodes[v.number%nodeCount].HTTPAddr + "/api/sessions/" + route + "/"
-	request, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
-	request.Header = http.Header{"Authorization": {"Bearer " + c.Service}, "Holdfast-Client-Ip": {browserIP}, "Holdfast-Client-User-Agent": {browser}}
-	if v.token != "" {
-		request.Header.Set("Holdfast-Session", v.token)
-	}
-	if method != http.MethodGet {
-		request.Header.Set("Idempotency-Key", rand.Text())
-		request.Header.Set("Content-Type", "application/json")
-	}
-	response, err := c.client.Do(request)
-	if err != nil {
-		return nil, err
-	}
-	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	switch {
-	case response.StatusCode == http.StatusUnauthorized:
-		return nil, errNotFound
-	case response.StatusCode >= 300:
-		return nil, fmt.Errorf("%s %s: %s: %s", method, url, response.Status, text)
-	}
-	return text, err
-}
+func (c visitedCluster) logout(ctx context.Context, v *visit) error { return c.session(v).Revoke(ctx) }
 
 // lifeDriver adds the calls that the row life needs from a peer: idle timeouts and logouts.
 type lifeDriver interface {

@@ -11,7 +11,7 @@
 //   - The Redis port (redisport.go) is compared with redis-server, and forward authentication (forwardauth.go) with oauth2-proxy.
 //   - A scenario (scenarios.go) is an event, such as a restart. Peers lose their leaders in peerfailover.go.
 //
-// Package load sends most requests. The program is a module of its own, so that the server's go.mod does not name the client
+// Package load paces most requests. Comparisons with NATS send them through the Go client (library.go). The program is a module of its own, so that the server's go.mod does not name the client
 // libraries of the peers. It ends all processes that it started. On Linux the kernel ends them even if this program is
 // killed.
 package main

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	holdfast "github.com/holdfastdb/holdfast/client"
 	"github.com/holdfastdb/holdfast/internal/load"
 	"github.com/holdfastdb/holdfast/internal/testing/harness"
 )
@@ -59,7 +60,7 @@ const (
 )
 
 var (
-	errNotFound = errors.New("session not found")
+	errNotFound = holdfast.ErrSessionInvalid // for all stores
 	errConflict = errors.New("too many conflicts")
 )
 

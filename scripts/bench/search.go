@@ -19,7 +19,8 @@ func (b *bench) measureSearch(ctx context.Context, c *cluster) error {
 	if err != nil {
 		return err
 	}
-	options := *b.withActive(c.store("")).active
+	options := c.options()
+	options.Tokens = b.activeTokens(c)
 	options.Addrs = []string{n.HTTPAddr}
 	for _, table := range []struct {
 		name    string

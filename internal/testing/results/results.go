@@ -135,7 +135,8 @@ type Cell struct {
 	P99Min    float64 `json:"p99_min_us"`
 	P99Max    float64 `json:"p99_max_us"`
 	Errors    uint64  `json:"errors"`
-	CPU       float64 `json:"cpu_us"` // per request, summed over the store's processes
+	CPU       float64 `json:"cpu_us"`                  // per request, summed over the store's processes
+	ClientCPU float64 `json:"client_cpu_us,omitempty"` // per request, in the benchmark's process
 }
 
 // Event is the result of a scenario, such as a restart.
