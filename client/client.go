@@ -34,7 +34,7 @@ type Config struct {
 	// TLS configures https, for example with a private certificate authority or a client certificate.
 	TLS *tls.Config
 	// Transport replaces the client's own HTTP transport, for example by a twin.Twin, a cluster in memory for tests. If
-	// it is set, TLS is ignored.
+	// it is set, TLS is ignored, and each call gets a request of its own.
 	Transport http.RoundTripper
 }
 
@@ -84,6 +84,9 @@ func New(config Config) (*Client, error) {
 		nodes:          nodes,
 		timeout:        cmp.Or(config.Timeout, 10*time.Second),
 		attemptTimeout: cmp.Or(config.AttemptTimeout, 6*time.Second),
+	}
+	if c.own != nil && key != "" {
+		c.transport.batches = newBatches(c.transport.exchange, key)
 	}
 	c.transport.open, c.stop = context.WithCancel(context.Background())
 	return c, nil

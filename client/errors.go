@@ -129,8 +129,8 @@ func passing(status int) bool {
 
 // answerError converts an answer that is not a success to an error.
 func answerError(a *answer) *Error {
-	err := &Error{Status: a.status, RequestID: a.header.Get("Holdfast-Request-ID")}
-	if seconds, parseErr := strconv.Atoi(a.header.Get("Retry-After")); parseErr == nil {
+	err := &Error{Status: a.status, RequestID: a.header.RequestID}
+	if seconds, parseErr := strconv.Atoi(a.header.RetryAfter); parseErr == nil {
 		err.RetryAfter = time.Duration(seconds) * time.Second
 	}
 	var problem struct {
@@ -138,7 +138,7 @@ func answerError(a *answer) *Error {
 		Detail string
 	}
 	switch {
-	case strings.HasPrefix(a.header.Get("Content-Type"), "application/problem+json") && json.Unmarshal(a.body, &problem) == nil:
+	case strings.HasPrefix(a.header.ContentType, "application/problem+json") && json.Unmarshal(a.body, &problem) == nil:
 		err.Code, err.Detail = problem.Code, problem.Detail
 	case a.status >= 300 && a.status < 400:
 		err.Code = CodeRedirected

@@ -3,7 +3,9 @@ package holdfast
 import (
 	"context"
 	"net"
+	"runtime"
 	"slices"
+	"sync/atomic"
 )
 
 // KeepTo makes the node with this address the client's preferred one.
@@ -19,6 +21,28 @@ func (c *Client) Home() string { return c.transport.nodes.next().url }
 // DialWith replaces the network below the client's own HTTP transport.
 func (c *Client) DialWith(dial func(ctx context.Context, network, address string) (net.Conn, error)) {
 	c.own.DialContext = dial
+}
+
+// ShareReads makes each batch wait until it has this many calls. The result counts the requests for single reads.
+func (c *Client) ShareReads(calls int) (alone *atomic.Int64) {
+	b, alone := c.transport.batches, new(atomic.Int64)
+	b.running.Add(busyReads)
+	b.gather = func() {
+		for joined := 0; joined < calls; runtime.Gosched() {
+			b.mu.Lock()
+			for _, open := range b.open {
+				joined = open.calls
+			}
+			b.mu.Unlock()
+		}
+	}
+	b.exchange = func(ctx context.Context, node *node, r *request) (*answer, error) {
+		if r.method == "GET" {
+			alone.Add(1)
+		}
+		return c.transport.exchange(ctx, node, r)
+	}
+	return alone
 }
 
 // Proxy returns the proxy for a request.

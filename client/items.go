@@ -78,7 +78,7 @@ func (i *Items) Get(ctx context.Context, key string, options ...Option) (*Item, 
 	if t.touch {
 		header.Set("Holdfast-Touch", "yes")
 	}
-	return newItem(i.caller.call(ctx, &request{method: http.MethodGet, path: path, header: header}, t))
+	return newItem(i.caller.call(ctx, &request{method: http.MethodGet, path: path, header: header, batchable: true}, t))
 }
 
 // Set creates or replaces an item and returns its ETag. The ttl is rounded up to whole seconds. The value may have
@@ -110,7 +110,7 @@ func (i *Items) Move(ctx context.Context, from, sessionID, to string, value []by
 	if errors.Is(err, ErrNotFound) {
 		return ErrSessionInvalid
 	}
-	if err != nil || a.header.Get("Holdfast-Moved") == "true" {
+	if err != nil || a.header.Moved == "true" {
 		return err
 	}
 	err = i.Delete(ctx, from, IfMatch("*"))
@@ -275,6 +275,6 @@ func newItem(a *answer, err error) (*Item, error) {
 	if err != nil {
 		return nil, err
 	}
-	seconds, _ := strconv.Atoi(a.header.Get("Holdfast-TTL"))
-	return &Item{a.body, a.header.Get("Content-Type"), a.etag(), time.Duration(seconds) * time.Second, a.header.Get("Holdfast-Session-Id")}, nil
+	seconds, _ := strconv.Atoi(a.header.TTL)
+	return &Item{a.body, a.header.ContentType, a.etag(), time.Duration(seconds) * time.Second, a.header.SessionID}, nil
 }

@@ -83,8 +83,11 @@ type NewSession struct {
 }
 
 // MarshalJSON returns the body of the create request.
-func (n NewSession) MarshalJSON() ([]byte, error) {
-	return json.Marshal(struct {
+func (n NewSession) MarshalJSON() ([]byte, error) { return json.Marshal(n.body()) }
+
+// body returns what MarshalJSON encodes. Passing that to json.Marshal saves a second pass over the data.
+func (n NewSession) body() any {
+	return struct {
 		UserID          string   `json:"user_id,omitempty"`
 		TenantID        string   `json:"tenant_id,omitempty"`
 		Data            any      `json:"data,omitempty"`
@@ -98,7 +101,7 @@ func (n NewSession) MarshalJSON() ([]byte, error) {
 		Email           string   `json:"email,omitempty"`
 		Name            string   `json:"name,omitempty"`
 		Groups          []string `json:"groups,omitempty"`
-	}{n.UserID, n.TenantID, n.Data, duration(n.IdleTimeout), duration(n.AbsoluteTimeout), n.Auth, n.Carry, n.WritableKeys, n.Remember, n.App, n.Email, n.Name, n.Groups})
+	}{n.UserID, n.TenantID, n.Data, duration(n.IdleTimeout), duration(n.AbsoluteTimeout), n.Auth, n.Carry, n.WritableKeys, n.Remember, n.App, n.Email, n.Name, n.Groups}
 }
 
 func duration(d time.Duration) string {

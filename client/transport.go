@@ -42,6 +42,8 @@ type request struct {
 	path   string // including the query
 	header http.Header
 	body   []byte
+
+	batchable bool // it reads one session or item, and may share a request with other such reads
 }
 
 // kind groups the requests that take about equally long.
@@ -67,18 +69,6 @@ func (r *request) kind() kind {
 	return kindOther
 }
 
-// answer is a node's answer with its complete body.
-type answer struct {
-	status int
-	header http.Header
-	body   []byte
-}
-
-func (a *answer) index() string { return a.header.Get("Holdfast-Index") }
-
-// etag returns the strong ETag that the node has sent. Some proxies put W/ in front, and IfMatch would then never match.
-func (a *answer) etag() string { return strings.TrimPrefix(a.header.Get("ETag"), "W/") }
-
 // transport sends requests to a node that can answer. After a temporary error it tries the next node. When all nodes
 // have failed, it pauses and starts again, until the call's timeout.
 type transport struct {
@@ -86,19 +76,22 @@ type transport struct {
 	nodes          *nodes
 	timeout        time.Duration // for a whole call
 	attemptTimeout time.Duration
+	batches        *batches // nil with Config.Transport, which may expect each call's request and context
 
 	open context.Context // ends when the client is closed
 }
 
 // call sends a request until a node gives an answer that is not a temporary error, and returns that answer.
 func (t *transport) call(caller context.Context, r *request) (*answer, error) {
-	ctx, cancel := context.WithTimeout(caller, t.timeout)
-	defer cancel()
+	deadline := time.Now().Add(t.timeout)
+	if earlier, ok := caller.Deadline(); ok && earlier.Before(deadline) {
+		deadline = earlier
+	}
 	timeout := t.attemptTimeout
 	if r.method == http.MethodGet && r.header.Get("Holdfast-Consistency") == "" {
 		timeout /= 3 // a write may have to wait for an election, but a local read does not
 	}
-	kind, quick := r.kind(), !slowRoutes.MatchString(r.path)
+	kind, quick := r.kind(), r.batchable || !slowRoutes.MatchString(r.path)
 	if quick {
 		silence := time.AfterFunc(silentTime, t.nodes.reportSilence)
 		defer silence.Stop()
@@ -113,7 +106,8 @@ func (t *transport) call(caller context.Context, r *request) (*answer, error) {
 			// The first attempt of a slow call may have waited for a frozen node, and this may be that node.
 			shouldLeave = func() bool { return t.nodes.isSilent(node, t.ready) }
 		}
-		a, err := t.attempt(ctx, node, r, timeout, shouldLeave)
+		a, err := t.attempt(caller, node, r, min(timeout, time.Until(deadline)), shouldLeave)
+		r.batchable = false // in case that only batches fail
 		if quick {
 			t.nodes.timed(node, kind, began, err == nil && a.status < http.StatusBadRequest)
 		}
@@ -133,7 +127,7 @@ func (t *transport) call(caller context.Context, r *request) (*answer, error) {
 		}
 		busy := errors.Is(err, &Error{Code: CodeOverloaded}) || !errors.Is(err, &Error{Code: CodeNoLeader}) && time.Since(began) >= busyTime
 		for wait := t.backoff(attempt); ; wait = turnInterval {
-			if deadline, _ := ctx.Deadline(); time.Until(deadline) <= wait {
+			if time.Until(deadline) <= wait {
 				return nil, err
 			}
 			if !pause(caller, wait) {
@@ -172,6 +166,14 @@ func (t *transport) attempt(ctx context.Context, node *node, r *request, timeout
 		})
 		defer watch.Stop()
 	}
+	if t.batches != nil {
+		return t.batches.send(ctx, node, r)
+	}
+	return t.exchange(ctx, node, r)
+}
+
+// exchange sends one request, and reads the response.
+func (t *transport) exchange(ctx context.Context, node *node, r *request) (*answer, error) {
 	reused, began := false, time.Now()
 	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(c httptrace.GotConnInfo) { reused = c.Reused }})
 	response, err := t.send(traced, node, r, bytes.NewReader(r.body))
@@ -188,11 +190,6 @@ func (t *transport) attempt(ctx context.Context, node *node, r *request, timeout
 	}
 	t.nodes.heard(node)
 	return a, nil
-}
-
-func readAnswer(response *http.Response) (*answer, error) {
-	body, err := io.ReadAll(response.Body)
-	return &answer{response.StatusCode, response.Header, body}, err
 }
 
 // send sends a request to one node, with the given body. The caller closes the body of the response.

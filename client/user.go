@@ -137,7 +137,7 @@ func (c *caller) create(ctx context.Context, session NewSession, options []Optio
 	// If a token is sent, the cluster also ends the session of this token. So the subject of the write is that session.
 	// Otherwise this client's later reads could return it as live.
 	w := writeRequest{method: http.MethodPost, path: sessionsPath + "create/", subject: sessionID(c.sentToken())}
-	return c.begin(ctx, w, session, c.terms.with(options))
+	return c.begin(ctx, w, session.body(), c.terms.with(options))
 }
 
 // begin sends a write that creates a session.

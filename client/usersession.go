@@ -63,7 +63,7 @@ func (s *UserSession) Get(ctx context.Context, options ...Option) (*Session, err
 // get reads the session from a node. It also returns the index in the node's answer.
 func (s *UserSession) get(ctx context.Context, t terms) (session *Session, index string, err error) {
 	header := s.caller.consistencyHeader(s.subject(), t)
-	a, err := s.caller.call(ctx, &request{method: http.MethodGet, path: currentPath, header: header}, t)
+	a, err := s.caller.call(ctx, &request{method: http.MethodGet, path: currentPath, header: header, batchable: true}, t)
 	if session, err = oneSession(a, err); err != nil {
 		return nil, "", err
 	}

@@ -758,7 +758,7 @@ paths:
         The response waits for the slowest call, and a read that finds nothing must ask the leader. To avoid that delay, send `Holdfast-Wait: no`.
         The items over 64 KiB that a batch reads may total 2 MiB. Further ones get 503 `overloaded`, or 425 with that header.
 
-        If your proxy blocks one of these calls by its path, block this route, too. `@holdfast/node` then sends single requests.
+        If your proxy blocks one of these calls by its path, block this route, too. The JavaScript and Go clients then send single requests.
       x-codeSamples:
         - lang: Shell
           source: |
