@@ -41,6 +41,9 @@ func (w *worker) load(ctx context.Context) error {
 	if w.position, err = session.ParseEventID(w.stored.Position); err != nil {
 		return fmt.Errorf("progress of the webhook: %w", err)
 	}
+	if g := groupBy(w.keys()); g.digest == w.stored.Grouping {
+		w.grouping = g
+	}
 	w.current = w.stored.Current
 	w.health = health{downSince: w.stored.DownSince, failures: w.stored.Failures}
 	if w.stored.Missed != nil {
@@ -70,8 +73,8 @@ func (w *worker) resume(ctx context.Context, waiting *waitingEvent) error {
 		w.miss(preceding(id), w.position)
 		return nil
 	}
-	q := newQueue(e)
-	if w.queues[q.key] != nil {
+	q := w.newQueue(e)
+	if w.queues[q.key] != nil { // an older entry covers this one
 		return nil
 	}
 	q.events, q.last, q.more = []session.Event{*e}, id, true
@@ -94,6 +97,7 @@ func (w *worker) snapshot() progress {
 	p := progress{
 		Cluster: w.hook.Cluster, Position: w.position.String(), Current: stamp(w.current), DownSince: stamp(w.health.downSince), Failures: w.health.failures,
 		LastSuccess: w.stored.LastSuccess, LastFailure: w.stored.LastFailure, Problem: w.stored.Problem,
+		Grouping: w.grouping.digest,
 	}
 	for _, q := range w.queues {
 		if q.redelivery {
@@ -110,6 +114,7 @@ func (w *worker) snapshot() progress {
 			Event: q.events[0].ID.String(), Attempts: q.attempts, Since: stamp(q.since), Next: stamp(q.next),
 		})
 	}
+	slices.SortFunc(p.Waiting, func(a, b waitingEvent) int { return compareEventIDs(a.Event, b.Event) })
 	return p
 }
 

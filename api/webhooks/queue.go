@@ -3,23 +3,24 @@ package webhooks
 import (
 	"context"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// maxBuffered limits the events of one user that are kept in memory. Further ones are read from the event log again.
+// maxBuffered limits the events of one person that are kept in memory. Further ones are read from the event log again.
 const maxBuffered = 64
 
-// queue holds what must be delivered in order: the events of one user, or of one session without a user. A notice about
+// queue holds what must be delivered in order: the events of one person, or of one session without a user. A notice about
 // missed events and a repeated delivery of a failed event have queues of their own.
 type queue struct {
 	key     string
 	user    string
 	session session.ID // set if there is no user
 	events  []session.Event
-	last    session.EventID // the last event of the user that was read
-	more    bool            // the event log may have further events of the user, from "last" to the worker's position
+	last    session.EventID // the last event of the person that was read
+	more    bool            // the event log may have further events of the person, from "last" to the worker's position
 
 	missed     *gap
 	redelivery bool // the event was given up earlier, and an operator wants it to be delivered
@@ -36,11 +37,11 @@ const (
 	againKey  = "again "
 )
 
-func newQueue(e *session.Event) *queue {
+func (w *worker) newQueue(e *session.Event) *queue {
 	if e.UserID != "" {
-		return &queue{key: "user " + e.UserID, user: e.UserID}
+		return &queue{key: w.grouping.keyOf(e), user: e.UserID}
 	}
-	return &queue{key: "session " + e.SessionID.String(), session: e.SessionID}
+	return &queue{key: w.grouping.keyOf(e), session: e.SessionID}
 }
 
 // tried reports whether an attempt to deliver the first event of the queue has failed.
@@ -69,29 +70,35 @@ func (q *queue) add(e *session.Event) {
 	q.events, q.last = append(q.events, *e), e.ID
 }
 
-// readMore reads further events of the queue's user from the event log, up to the worker's position.
+// readMore reads further events of the queue from the event log, up to the worker's position.
 func (w *worker) readMore(ctx context.Context, q *queue) error {
 	for q.more && len(q.events) < 2 {
-		page, err := w.events.ListEvents(ctx, session.ListEvents{After: q.last, UserID: q.user, Session: q.session, Limit: maxBuffered / 2})
+		query := session.ListEvents{After: q.last, UserID: q.user, Session: q.session, Limit: maxBuffered / 2}
+		events, last, err := w.readAgain(ctx, query)
 		if err != nil {
 			return err
 		}
-		if page.Deleted != (session.EventID{}) {
-			w.miss(q.last, page.Deleted)
-		}
-		for i := range page.Events {
-			e := &page.Events[i]
-			if e.ID.Compare(w.position) > 0 {
-				q.more = false
-				return nil
-			}
-			if w.hook.wants(e) {
-				q.events = append(q.events, *e)
-			}
-		}
-		q.last, q.more = page.Next, page.More && page.Next.Compare(w.position) < 0
+		isNamesakes := func(e session.Event) bool { return w.grouping.keyOf(&e) != q.key }
+		q.events = append(q.events, slices.DeleteFunc(events, isNamesakes)...)
+		q.last, q.more = last, last.Compare(w.position) < 0
 	}
 	return nil
+}
+
+// readAgain returns a page of the webhook's events up to the worker's position, and where the next page starts.
+func (w *worker) readAgain(ctx context.Context, query session.ListEvents) ([]session.Event, session.EventID, error) {
+	page, err := w.events.ListEvents(ctx, query)
+	if err != nil {
+		return nil, query.After, err
+	}
+	if page.Deleted != (session.EventID{}) {
+		w.miss(query.After, page.Deleted)
+	}
+	events := slices.DeleteFunc(page.Events, func(e session.Event) bool { return e.ID.Compare(w.position) > 0 || !w.hook.wants(&e) })
+	if !page.More {
+		return events, w.position, nil
+	}
+	return events, page.Next, nil
 }
 
 // skipErased reloads the first event of a queue, which an erasure may have changed in the meantime. If the event was deleted,

@@ -23,7 +23,7 @@ const (
 	savedBytesPerSecond = 16 << 10
 	// quietSaveInterval is how often it does so if there were no events for this webhook.
 	quietSaveInterval = time.Minute
-	// maxParallel limits the open requests of one webhook. They are always for different users.
+	// maxParallel limits the open requests of one webhook. They are always for different people.
 	maxParallel = 16
 	// maxReady is how many users with events to deliver a worker reads ahead.
 	maxReady = 4 * maxParallel
@@ -47,6 +47,7 @@ type worker struct {
 	documents Documents
 	sender    *sender
 	secrets   func() []secret
+	keys      func() session.KeyLimits
 	// namedAfter returns the log index after which the ids of messages begin with the cluster, or 0.
 	namedAfter func() uint64
 	log        *slog.Logger
@@ -57,6 +58,7 @@ type worker struct {
 	position session.EventID // every event up to this one was delivered or is in a queue
 	caughtUp bool            // there were no further events at the last look
 	current  time.Time       // when that was last the case
+	grouping grouping
 	queues   map[string]*queue
 	ready    []*queue // the queues whose next event can be sent now, in this order
 	open     int      // open requests
@@ -159,6 +161,9 @@ func (w *worker) hasRoom() bool {
 func (w *worker) look(ctx context.Context, now time.Time) error {
 	if now.Sub(w.lookedAt) >= w.interval {
 		w.lookedAt, w.caughtUp = now, false
+		if err := w.regroup(ctx); err != nil {
+			return err
+		}
 		if err := w.readFailed(ctx); err != nil {
 			return err
 		}
@@ -194,7 +199,7 @@ func (w *worker) look(ctx context.Context, now time.Time) error {
 
 func (w *worker) add(e *session.Event) {
 	w.changed = true
-	q := newQueue(e)
+	q := w.newQueue(e)
 	if known := w.queues[q.key]; known != nil {
 		known.add(e)
 		return
