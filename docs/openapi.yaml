@@ -2196,6 +2196,7 @@ paths:
                         text: {type: string}
                         remedy: {type: string, description: What to do; missing if nothing is wrong.}
                         steps: {type: array, items: {type: string}, description: "The remedy as several lines, some of them commands. They can be shown instead of `remedy`."}
+                        webhook_id: {type: string, description: The webhook that the finding is about.}
         default: {$ref: "#/components/responses/Problem"}
   /cluster/timeline/:
     get:
@@ -3849,25 +3850,29 @@ components:
         created_at: {type: string, format: date-time}
         secret: {type: string, pattern: "^whsec_[0-9A-Za-z+/]+=*$", description: Present only in the response that creates the secret.}
         status:
-          description: The state of the deliveries, at most a few seconds old.
+          description: The state of the deliveries, at most a few seconds old. Only attempts at the current URL count, and tests don't.
           type: object
           additionalProperties: false
-          required: [state, waiting_users, failing_users, failed_events, oldest_waiting_at, last_success_at, last_failure_at]
+          required: [condition, state, waiting_users, failing_users, failed_events, oldest_waiting_at, last_success_at, last_failure_at]
           properties:
+            condition:
+              type: string
+              enum: [no_events_yet, waiting_for_first_response, ok, last_delivery_failed, retrying, down, disabled, secret_unreadable]
+              description: |
+                `ok`: the last delivery succeeded. `last_delivery_failed`: it failed, and isn't being retried.
+                `retrying`: events of some users fail. `down`: the receiver as a whole fails, and all events wait.
+                `secret_unreadable`: the cluster has lost the key that encrypts the secret; the webhook needs a new one.
             state:
               type: string
               enum: [ok, retrying, down, disabled, secret_unreadable]
-              description: |
-                `ok`: no event is being retried. Only a `last_success_at` that is later than `last_failure_at` shows that the receiver works.
-                `retrying`: events of some users fail. `down`: the receiver as a whole fails, and all events wait.
-                `secret_unreadable`: the cluster has lost the key that encrypts the secret; the webhook needs a new one.
+              description: The same as `condition`, except that its first four values are all `ok`.
             waiting_users: {type: integer, minimum: 0, description: "Users whose events are waiting for a response or a retry. It isn't updated while the webhook is disabled or its secret is unreadable."}
             failing_users: {type: integer, minimum: 0, description: Waiting users whose event has failed.}
             failed_events: {type: integer, minimum: 0, description: Events that were given up.}
             oldest_waiting_at: {type: [string, "null"], format: date-time, description: Time of the oldest event that waits.}
             oldest_waiting_unknown: {type: boolean, description: "Present if the webhook is too far behind to tell whether events wait."}
             skips_events: {type: boolean, description: "Present after a restore or recovery: enabling the webhook discards its waiting and failed events."}
-            last_success_at: {type: [string, "null"], format: date-time, description: "When a delivery last succeeded. Tests don't count."}
+            last_success_at: {type: [string, "null"], format: date-time, description: "When a delivery last succeeded."}
             last_failure_at: {type: [string, "null"], format: date-time, description: "When a delivery last failed."}
             last_problem: {type: string, description: Reason of the last failure.}
     WebhookTest:

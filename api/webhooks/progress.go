@@ -31,9 +31,9 @@ func (w *worker) load(ctx context.Context) error {
 		return err
 	}
 	w.stored, w.revision = stored, revision
-	if !w.stored.continues(w.hook) {
-		// There is no progress yet, or it is from before a restore or a recovery.
-		w.stored, w.changed = progress{Position: w.hook.Start, Current: w.hook.CreatedAt}, true
+	w.stored.adaptTo(w.hook)
+	if !stored.continues(w.hook) {
+		w.changed = true
 		if err := documents.Delete(ctx, w.documents, failedPrefix+w.id); err != nil {
 			return err
 		}
@@ -97,7 +97,7 @@ func (w *worker) snapshot() progress {
 	p := progress{
 		Cluster: w.hook.Cluster, Position: w.position.String(), Current: stamp(w.current), DownSince: stamp(w.health.downSince), Failures: w.health.failures,
 		LastSuccess: w.stored.LastSuccess, LastFailure: w.stored.LastFailure, Problem: w.stored.Problem,
-		Grouping: w.grouping.digest,
+		Grouping: w.grouping.digest, URLSince: w.hook.urlSince(),
 	}
 	for _, q := range w.queues {
 		if q.redelivery {

@@ -1,24 +1,29 @@
 package webhooks
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// The states of a webhook.
+// The conditions of a webhook. Only conditionOf decides which one applies.
 const (
-	StateOK       = "ok"
-	StateRetrying = "retrying" // the events of some users fail
-	StateDown     = "down"     // the receiver as a whole fails
-	StateDisabled = "disabled"
-	StateNoSecret = "secret_unreadable" // the cluster key that encrypts the secret is gone
+	StateUntried    = "no_events_yet"
+	StateAwaiting   = "waiting_for_first_response"
+	StateOK         = "ok"
+	StateLastFailed = "last_delivery_failed" // and no event is being retried
+	StateRetrying   = "retrying"             // the events of some people fail
+	StateDown       = "down"                 // the receiver as a whole fails
+	StateDisabled   = "disabled"
+	StateNoSecret   = "secret_unreadable" // the cluster key that encrypts the secret is gone
 )
 
 // Status is the state of the deliveries, at most a few seconds old.
 type Status struct {
-	State         string  `json:"state"`
+	Condition     string  `json:"condition"`
+	State         string  `json:"state"`         // the condition, but StateOK whenever the webhook runs and retries nothing
 	WaitingUsers  int     `json:"waiting_users"` // users whose events wait for another attempt or for a response
 	FailingUsers  int     `json:"failing_users"` // those of them whose event has failed
 	FailedEvents  int     `json:"failed_events"` // length of the dead-letter list
@@ -33,12 +38,36 @@ type Status struct {
 // Stopped reports whether the webhook sends nothing until an operator acts.
 func (s *Status) Stopped() bool { return s.State == StateDisabled || s.State == StateNoSecret }
 
-// Untried reports whether no delivery has succeeded or failed yet. Tests don't count.
-func (s *Status) Untried() bool { return s.LastSuccess == nil && s.LastFailure == nil }
+// Shown returns the condition. A node of release 0.21.0 sends only the state.
+func (s *Status) Shown() string { return cmp.Or(s.Condition, s.State) }
 
-// LastFailed reports whether no delivery has succeeded since the last one that failed. StateOK only means that none is being retried.
-func (s *Status) LastFailed() bool {
-	return s.LastFailure != nil && (s.LastSuccess == nil || *s.LastFailure > *s.LastSuccess) // the texts sort like the times
+// history is all that a webhook's condition depends on.
+type history struct {
+	attempts   progress // at the current URL
+	disabled   bool
+	secretLost bool
+	waits      bool // an event isn't delivered yet
+}
+
+// conditionOf returns the condition of a webhook.
+func conditionOf(h *history) string {
+	switch p := &h.attempts; {
+	case h.disabled:
+		return StateDisabled
+	case h.secretLost:
+		return StateNoSecret
+	case !p.DownSince.IsZero():
+		return StateDown
+	case p.failing() > 0:
+		return StateRetrying
+	case p.LastFailure.After(p.LastSuccess):
+		return StateLastFailed
+	case !p.LastSuccess.IsZero():
+		return StateOK
+	case h.waits:
+		return StateAwaiting
+	}
+	return StateUntried
 }
 
 // status describes the deliveries of a webhook.
@@ -51,43 +80,35 @@ func (e *Engine) status(ctx context.Context, id string, hook *record) (*Status, 
 	if err != nil {
 		return nil, err
 	}
-	if p.LastSuccess.Before(hook.MovedAt) && p.LastFailure.Before(p.LastSuccess) { // only the former URL is known to work
-		p.LastSuccess, p.LastFailure, p.Problem = time.Time{}, time.Time{}, ""
-	}
+	p.adaptTo(hook)
 	s := &Status{
-		State: StateOK, FailedEvents: len(failed.Events), SkipsEvents: e.isForeign(hook),
+		FailedEvents: len(failed.Events), SkipsEvents: e.isForeign(hook),
 		LastSuccess: optionalTime(p.LastSuccess), LastFailure: optionalTime(p.LastFailure), LastProblem: p.Problem,
 	}
-	if s.SkipsEvents {
-		s.State = StateDisabled
-		return s, nil
-	}
-	if !p.continues(hook) { // no worker has stored its progress yet
-		p = progress{Position: hook.Start}
-	}
-	s.WaitingUsers, s.OldestWaiting = len(p.Waiting), optionalTime(p.Oldest)
-	for _, waiting := range p.Waiting {
-		if waiting.Attempts > 0 {
-			s.FailingUsers++
-		}
-	}
 	_, unreadable := openSecret(e.cfg.SealKeys(), id, hook.Secret)
-	switch {
-	case !hook.Enabled:
-		s.State = StateDisabled
-	case unreadable != nil:
-		s.State, s.LastProblem = StateNoSecret, unreadable.Error()
-	case !p.DownSince.IsZero():
-		s.State = StateDown
-	case s.FailingUsers > 0:
-		s.State = StateRetrying
+	h := &history{attempts: p, disabled: !hook.Enabled || s.SkipsEvents, secretLost: unreadable != nil}
+	if !s.SkipsEvents {
+		// A stopped webhook has no worker that reads new events, and a worker stores its first ones only after a second.
+		oldest, stopped := p.Oldest, h.disabled || h.secretLost
+		if oldest.IsZero() && (stopped || p.LastSuccess.IsZero()) {
+			var gaveUp bool
+			if oldest, gaveUp, err = e.firstWanted(ctx, hook, p.Position); err != nil {
+				return nil, err
+			}
+			s.OldestUnknown = gaveUp && stopped
+		}
+		s.WaitingUsers, s.FailingUsers, s.OldestWaiting = len(p.Waiting), p.failing(), optionalTime(oldest)
+		h.waits = !oldest.IsZero()
 	}
-	if s.Stopped() && s.OldestWaiting == nil { // no worker reads the new events
-		var oldest time.Time
-		oldest, s.OldestUnknown, err = e.firstWanted(ctx, hook, p.Position)
-		s.OldestWaiting = optionalTime(oldest)
+	s.Condition = conditionOf(h)
+	s.State = s.Condition
+	switch s.Condition {
+	case StateUntried, StateAwaiting, StateLastFailed:
+		s.State = StateOK
+	case StateNoSecret:
+		s.LastProblem = unreadable.Error()
 	}
-	return s, err
+	return s, nil
 }
 
 // maxSearched limits the events that one status reads, because the console asks every few seconds.

@@ -3,7 +3,10 @@ package webhooks
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
+	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,23 +15,127 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestStatus_NewURLIsUntried(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, map[string]*receiver{"old": {}, "new": {}})
-		n := c.node(true)
-		id := c.hook(n, "old").ID
-		for _, step := range []struct {
-			url     string
-			untried bool
-		}{{"http://old/hook", false}, {"http://new/hook", true}, {"http://new/hook", false}} {
-			c.log.add(session.EventRevoked, "ann")
-			sleep(3 * time.Second)
-			if s := must.Get(n.Update(t.Context(), id, Settings{URL: &step.url}))(t).Status; s.Untried() != step.untried {
-				t.Errorf("%+v: %+v", step, s)
-			}
-			sleep(3 * time.Second)
-		}
+// TestStatus_Histories plays histories against a real worker. A step that starts with a slash changes the URL to that receiver.
+func TestStatus_Histories(t *testing.T) {
+	const success, failure = 1, 2 // which attempts the status shows
+	for _, tt := range []struct {
+		steps, want string
+		shows       int
+	}{
+		{"", StateUntried, 0},
+		{"/fails test", StateUntried, 0},
+		{"event", StateOK, success},
+		{"event event /works", StateOK, success}, // the same URL
+
+		// The first attempt is still open.
+		{"/hangs event!", StateAwaiting, 0},
+		{"/hangs event event", StateAwaiting, 0},
+		{"/hangs event restart", StateAwaiting, 0},
+		{"/hangs event timeout", StateRetrying, failure},
+
+		// There are only failures.
+		{"/fails event", StateRetrying, failure},
+		{"/fails event unsubscribe", StateLastFailed, failure},
+		{"/fails crowd", StateDown, failure},
+		{"/unreachable event", StateDown, failure},
+		{"/unreachable event restart", StateDown, failure},
+		{"/gone event", StateDisabled, failure},
+
+		// The URL changes.
+		{"event /fails!", StateUntried, 0},
+		{"event /fails", StateUntried, 0},
+		{"event /fails /works", StateUntried, 0},
+		{"event /fails event", StateRetrying, failure},
+		{"event /fails event /hangs!", StateAwaiting, 0},
+		{"event /fails event /hangs", StateAwaiting, 0},
+		{"/fails event unsubscribe /works", StateUntried, 0},
+		{"/fails event timeout /works", StateOK, success},
+		{"/unreachable event /hangs", StateAwaiting, 0},
+		{"/unreachable crowd /works", StateOK, success},
+		{"/slow event! moment /hangs", StateUntried, 0}, // the former URL responds after the change
+
+		// The webhook is disabled in the middle.
+		{"disable enable", StateUntried, 0},
+		{"disable event", StateDisabled, 0},
+		{"disable event enable!", StateAwaiting, 0},
+		{"event disable enable", StateOK, success},
+		{"/hangs event disable", StateDisabled, 0},
+		{"/hangs event disable enable", StateAwaiting, 0},
+		{"/fails event disable enable!", StateRetrying, failure},
+		{"/fails event disable /hangs", StateDisabled, 0},
+		{"/unreachable event disable /hangs enable", StateAwaiting, 0},
+
+		// Release 0.21.0 has stored the progress.
+		{"event 0.21.0", StateOK, success},
+		{"event /fails 0.21.0", StateUntried, 0},
+		{"/fails event 0.21.0", StateRetrying, failure},
+		{"/unreachable event 0.21.0 /hangs", StateAwaiting, 0},
+	} {
+		t.Run(tt.steps, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s, f := playHistory(t, strings.Fields(tt.steps))
+				if s.Condition != tt.want || (s.LastSuccess != nil) != (tt.shows == success) ||
+					(s.LastFailure != nil) != (tt.shows == failure) || (s.LastProblem != "") != (tt.shows == failure) {
+					t.Errorf("want %s, got %s", tt.want, encode(s))
+				}
+				if !slices.Contains([]string{StateOK, StateRetrying, StateDown, StateDisabled}, s.State) {
+					t.Errorf("release 0.21.0 doesn't know the state %s", s.State)
+				}
+				if (f.Down > 0) != (tt.want == StateDown) {
+					t.Errorf("metrics: %+v", f)
+				}
+			})
+		})
+	}
+}
+
+// playHistory returns the status after some steps. Two seconds pass after each step, unless it ends with "!".
+func playHistory(t *testing.T, steps []string) (*Status, Figures) {
+	after := func(d time.Duration, status int) *receiver {
+		return &receiver{respond: func(received, http.Header) int { time.Sleep(d); return status }}
+	}
+	c := newCluster(t, map[string]*receiver{
+		"works": {}, "fails": after(0, 500), "gone": after(0, 410), "hangs": after(time.Minute, 200),
+		"slow": after(300*time.Millisecond, 200),
 	})
+	n := c.node(true)
+	id := c.hook(n, "works").ID
+	update := func(s Settings) { must.Get(n.Update(t.Context(), id, s))(t) }
+	sleep(2 * time.Second)
+	for _, step := range steps {
+		step, hurry := strings.CutSuffix(step, "!")
+		switch step {
+		case "event":
+			c.log.add(session.EventCreated, "ann")
+		case "crowd":
+			for i := range 2 * failuresInARow {
+				c.log.add(session.EventCreated, fmt.Sprint("user", i))
+			}
+		case "test":
+			must.Get(n.Test(t.Context(), t.Context(), id))(t)
+		case "moment": // the request is open, and ends before the engine looks for changes again
+			sleep(lookInterval + 250*time.Millisecond)
+			hurry = true
+		case "timeout":
+			sleep(SendTimeout)
+		case "enable", "disable":
+			update(Settings{Enabled: new(step == "enable")})
+		case "unsubscribe":
+			update(Settings{Events: &[]string{SessionExpired}})
+		case "restart", "0.21.0":
+			must.Do(t, n.Close())
+			if step == "0.21.0" {
+				c.changeProgress(id, func(p *progress) { p.URLSince = time.Time{} })
+			}
+			n = c.node(step == "restart")
+		default:
+			update(Settings{URL: new("http:/" + step + "/hook")})
+		}
+		if !hurry {
+			sleep(2 * time.Second)
+		}
+	}
+	return c.get(n, id).Status, n.Figures()
 }
 
 func TestStatus_FindsWaitingEventsWithoutWorker(t *testing.T) {

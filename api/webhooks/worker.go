@@ -358,7 +358,7 @@ func (w *worker) releaseWaiting() {
 
 // giveUp moves the first event of a queue to the dead-letter list.
 func (w *worker) giveUp(ctx context.Context, q *queue, r *result, now time.Time) error {
-	w.log.Warn("a webhook's receiver kept rejecting an event: it moved to the failed list", "webhook", w.id, "event", r.id, "problem", r.problem)
+	w.log.Warn("a webhook's event kept failing: it moved to the failed list", "webhook", w.id, "event", r.id, "problem", r.problem)
 	if q.missed == nil {
 		w.totals.givenUp.Add(1)
 		w.failures.add(failedEvent{Event: r.id, FailedAt: stamp(now), Attempts: q.attempts, Problem: r.problem})

@@ -33,6 +33,7 @@ type Finding struct {
 	Level   Level    `json:"level"`
 	Subject string   `json:"subject"` // a word or two that do not depend on the result, such as "disk"
 	Text    string   `json:"text"`
-	Remedy  string   `json:"remedy,omitempty"` // what to do; empty if nothing is wrong
-	Steps   []string `json:"steps,omitempty"`  // the remedy as several lines, if it needs commands
+	Remedy  string   `json:"remedy,omitempty"`     // what to do; empty if nothing is wrong
+	Steps   []string `json:"steps,omitempty"`      // the remedy as several lines, if it needs commands
+	Webhook string   `json:"webhook_id,omitempty"` // the webhook that the finding is about
 }

@@ -42,6 +42,10 @@ func TestWebhooks_SayWhatTheStateAllows(t *testing.T) {
 	}{
 		{"redeliver wh_1", `"state":"ok"`, 0, "no events are waiting or were given up", "now"},
 		{"redeliver wh_1", `"state":"retrying"`, 0, "waiting events are being retried now", "given"},
+		{"redeliver wh_1", `"state":"down",` + waits, 0, "one event is tried first", "now"},
+		{"redeliver wh_1", `"state":"ok",` + waits, 0, "already being sent", "retried"},
+		{"get wh_1", `"state":"ok","condition":"waiting_for_first_response"`, 0, "state          waiting for first response", "no events"},
+		{"get wh_1", `"state":"down"`, 0, "state          down", "no events"}, // from release 0.21.0
 		{"redeliver wh_1", `"state":"ok","failed_events":3`, 2, "queued 2 given-up events\ncan't send 1 given-up event", "now"},
 		{"redeliver wh_1 7-0 7-0", `"state":"ok","failed_events":3`, 1, "queued 1 given-up event", "can't"},
 		{"redeliver wh_1", `"state":"disabled",` + waits, 0, "resume where it stopped, run holdfast webhooks update wh_1 --enable", "now"},

@@ -79,11 +79,61 @@ inChromium('a webhook', () => {
     await logIn('frank', firefox)
     await expect.poll(() => holdfast('webhooks', 'list')).toContain('retrying')
     holdfast('webhooks', 'update', id, '--events', 'session.revoked') // so the event no longer waits
-    await says('The last delivery failed.', `The last delivery of ${id} failed`, 'last delivery failed')
+    await says('The last delivery failed.', 'failed to deliver its last event', 'last delivery failed')
 
     status = 204
     holdfast('sessions', 'revoke-user', 'frank')
     await says('Works', '1 webhook works.', 'ok')
+    await staff.leave()
+  })
+
+  test('shows only the attempts at its current URL, and waits for the first response', async () => {
+    const id = await addWebhook((response) => response.req.url === '/hangs' || response.writeHead(response.req.url === '/' ? 204 : 500).end())
+    const { url } = await ask<Webhook>(first, `/cluster/webhooks/${id}/`)
+    const staff = await arrive(`/webhooks/${id}`)
+    const { page } = staff
+    const fact = (name: string) => page.getByText(name, { exact: true }).locator('+ dd').textContent()
+    await logIn('heidi', firefox)
+    await page.getByText('Works', { exact: true }).waitFor()
+    holdfast('webhooks', 'update', id, '--url', `${url}fails`)
+    await expect.poll(async () => { // the former URL may still get the first logins
+      await logIn('heidi', firefox)
+      return page.getByText('Events of 1 user are failing').count()
+    }, { interval: 1_000 }).toBe(1)
+    expect(await fact('Last delivered')).toBe('Never')
+
+    await staff.press('Disable')
+    await staff.told('Disabled.')
+    holdfast('webhooks', 'update', id, '--url', `${url}hangs`)
+    await staff.open(`/webhooks/${id}`)
+    expect([await fact('Last delivered'), await fact('Last failed delivery')]).toEqual(['Never', 'Never'])
+    expect(await page.getByText('Last problem').count()).toBe(0)
+
+    // The attempt times out after 15 seconds, which a busy machine may need. So the page keeps getting the node's first response.
+    const enabled = holdfast('webhooks', 'update', id, '--enable', '--output', 'json')
+    await page.route(`**/cluster/webhooks/${id}/`, (route) => route.fulfill({ json: JSON.parse(enabled) }))
+    await page.getByText('Waiting for the first response').waitFor()
+    await staff.leave()
+  })
+
+  test('is named on Cluster if its receiver fails as a whole, and tries one event first', async () => {
+    const id = await addWebhook((response) => response.writeHead(500).end())
+    const { url } = await ask<Webhook>(first, `/cluster/webhooks/${id}/`)
+    const staff = await arrive('/')
+    const { page } = staff
+    await logIn('ivan', firefox)
+    await page.getByRole('heading', { name: `The webhook ${url} can't deliver some events` }).waitFor()
+    holdfast('webhooks', 'update', id, '--description', 'Gateway')
+    let users = 0
+    await expect.poll(async () => { // ten in a row must fail, and the change above starts the count again
+      await logIn(`user${users++}`, firefox)
+      return (await ask<Webhook>(first, `/cluster/webhooks/${id}/`)).status.condition
+    }, { interval: 200 }).toBe('down')
+    await page.getByRole('heading', { name: 'The webhook "Gateway" is failing' }).waitFor()
+    await staff.inspect()
+    await page.getByRole('link', { name: 'Open the webhook' }).click()
+    await staff.press('Retry waiting events')
+    await staff.told('The receiver is failing, so one event is tried first.')
     await staff.leave()
   })
 
@@ -115,7 +165,7 @@ inChromium('a webhook', () => {
     ))
     const webhook = await ask<Webhook>(first, `/cluster/webhooks/${id}/`)
     await staff.routeForNow(`**/cluster/webhooks/${id}/failed/`, (route) => route.fulfill({ json: { events } }))
-    const status = { ...webhook.status, failed_events: 2, last_failure_at: at, last_problem: problem }
+    const status = { ...webhook.status, condition: 'last_delivery_failed', failed_events: 2, last_failure_at: at, last_problem: problem }
     await page.route(`**/cluster/webhooks/${id}/`, (route) => route.fulfill({ json: { ...webhook, status } }))
     await staff.open(`/webhooks/${id}`)
     await page.getByText('The last delivery failed. Gave up on 2 events.').waitFor()

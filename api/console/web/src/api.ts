@@ -67,6 +67,7 @@ export interface Finding {
   text: string
   remedy?: string
   steps?: string[]
+  webhook_id?: string
 }
 
 export interface Findings {

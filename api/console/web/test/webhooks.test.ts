@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest'
 import type { FailedEvent, Webhook } from '../src/pages/webhooks-api'
-import { canResend, describeProblem, describeRedelivery, describeSwitch, nameRedelivery } from '../src/pages/webhooks-state'
+import { canResend, describeRedelivery, describeState, describeSwitch, nameRedelivery } from '../src/pages/webhooks-state'
 
-const webhook = (state: Webhook['status']['state'], more = {}) => ({ status: { state, failing_users: 0, failed_events: 0, ...more } }) as Webhook
+const webhook = (condition: Webhook['status']['condition'], more = {}) => ({ status: { condition, failing_users: 0, failed_events: 0, ...more } }) as Webhook
 const kept = { type: 'session.created', redelivery_requested: false } as FailedEvent
 
 test.each([
   ['ok', true, false, 'There is nothing to send.'],
   ['retrying', true, true, 'Waiting events are being retried now.'],
-  ['down', true, true, 'Waiting events are being retried now.'],
+  ['down', true, true, 'The receiver is failing, so one event is tried first. If it’s accepted, the others follow.'],
   ['disabled', false, false, 'Disabled. Its events wait until you enable it.'],
   ['secret_unreadable', false, false, 'Sends nothing, because its secret is lost: rotate it.'],
 ] as const)('a webhook that is %s offers and reports only what it can send', (state, givenUp, waiting, text) => {
@@ -25,7 +25,7 @@ test('an event that is no longer kept, or already queued, is not offered', () =>
 })
 
 test('users who only wait for a response are not called failing', () => {
-  expect(describeProblem(webhook('retrying', { waiting_users: 9, failing_users: 1 }))).toMatch(/^Events of 1 user are failing/)
+  expect(describeState(webhook('retrying', { waiting_users: 9, failing_users: 1 })).text).toMatch(/^Events of 1 user are failing/)
 })
 
 test('enabling a webhook whose secret is lost promises nothing', () => {

@@ -12,18 +12,19 @@ interface Problem {
   texts: string[]
   remedy?: string
   steps: string[]
+  webhook?: string
 }
 
 /** Lists the problems, failures first. Those of several nodes that need the same remedy are one problem. */
 export function listProblems(findings: Finding[]): Problem[] {
   const problems = new Map<string, Problem>()
   for (const wanted of ['fail', 'warn'] as const) {
-    for (const { level, subject, text, remedy, steps = [] } of findings) {
+    for (const { level, subject, text, remedy, steps = [], webhook_id: webhook } of findings) {
       if (level !== wanted) continue
       const key = JSON.stringify([level, subject, remedy || steps.length > 0 ? [remedy, steps] : text])
       const same = problems.get(key)
       if (same) same.texts.push(text)
-      else problems.set(key, { level, texts: [text], remedy, steps })
+      else problems.set(key, { level, texts: [text], remedy, steps, webhook })
     }
   }
   return [...problems.values()]
@@ -35,12 +36,13 @@ export function Attention({ findings }: { findings: Finding[] }) {
   return (
     <Section title="Needs attention">
       <ul class="findings">
-        {problems.map(({ level, texts, remedy, steps }) => (
+        {problems.map(({ level, texts, remedy, steps, webhook }) => (
           <li key={texts[0]}>
             <Mark level={level} />
             <div>
               {texts.map((text) => <h3 key={text}>{sentence(text)}</h3>)}
               {steps.length > 0 ? <Steps lines={steps} /> : remedy && <p>{sentence(remedy)}</p>}
+              {webhook && <p><a href={`/webhooks/${webhook}`}>Open the webhook</a></p>}
             </div>
           </li>
         ))}

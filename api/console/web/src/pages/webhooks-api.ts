@@ -11,7 +11,7 @@ export interface Webhook {
   disabled_reason?: string
   created_at: string
   status: {
-    state: 'ok' | 'retrying' | 'down' | 'disabled' | 'secret_unreadable'
+    condition: 'no_events_yet' | 'waiting_for_first_response' | 'ok' | 'last_delivery_failed' | 'retrying' | 'down' | 'disabled' | 'secret_unreadable'
     failing_users: number
     failed_events: number
     oldest_waiting_at: string | null

@@ -4,30 +4,31 @@ import { plural } from '../ui/format'
 import type { FailedEvent, Webhook } from './webhooks-api'
 
 /** Reports whether the webhook sends nothing until an operator acts. */
-export const isStopped = ({ status }: Webhook): boolean => status.state === 'disabled' || status.state === 'secret_unreadable'
+export const isStopped = ({ status }: Webhook): boolean => status.condition === 'disabled' || status.condition === 'secret_unreadable'
 
 /** Reports whether events wait for their next attempt. */
-const isRetrying = ({ status }: Webhook): boolean => status.state === 'retrying' || status.state === 'down'
+const isRetrying = ({ status }: Webhook): boolean => status.condition === 'retrying' || status.condition === 'down'
 
-/** Reports whether no delivery has succeeded since the last one that failed. The times sort as texts. */
-const lastFailed = ({ last_failure_at: failure, last_success_at: success }: Webhook['status']): boolean => (failure ?? '') > (success ?? '')
-
-/** What is wrong with a webhook, if anything. It is a warning, as in the findings of the cluster. */
-export function describeProblem({ disabled_reason: reason, status }: Webhook): string | undefined {
+/** Words for the condition that the node has found, and for given-up events. A problem is a warning, as in the cluster's findings. */
+export function describeState({ disabled_reason: reason, status }: Webhook): { level: 'info' | 'ok' | 'warn'; text: string } {
   const onceEnabled = status.skips_events ? 'Enabling it discards all earlier events.' : 'Its events wait until you enable it.'
-  const past = [lastFailed(status) && 'The last delivery failed.', status.failed_events > 0 && `Gave up on ${plural(status.failed_events, 'event')}.`]
-  return {
-    secret_unreadable: 'Sends nothing, because its secret is lost: rotate it.',
-    disabled: `${sentence(reason ? `Disabled: ${reason}` : 'Disabled')} ${onceEnabled}`,
-    down: 'The receiver is failing, and all events are waiting.',
-    retrying: `Events of ${plural(status.failing_users, 'user')} are failing, and will be retried.`,
-    ok: past.filter(Boolean).join(' ') || undefined,
-  }[status.state]
+  const [level, text] = ({
+    no_events_yet: ['info', 'No events sent yet'],
+    waiting_for_first_response: ['info', 'Waiting for the first response'],
+    ok: ['ok', 'Works'],
+    last_delivery_failed: ['warn', 'The last delivery failed.'],
+    retrying: ['warn', `Events of ${plural(status.failing_users, 'user')} are failing, and will be retried.`],
+    down: ['warn', 'The receiver is failing, and all events are waiting.'],
+    disabled: ['warn', `${sentence(reason ? `Disabled: ${reason}` : 'Disabled')} ${onceEnabled}`],
+    secret_unreadable: ['warn', 'Sends nothing, because its secret is lost: rotate it.'],
+  } as const)[status.condition]
+  if (status.failed_events === 0) return { level, text }
+  return { level: 'warn', text: `${sentence(text)} Gave up on ${plural(status.failed_events, 'event')}.` }
 }
 
 /** What enabling or disabling has done. */
-export function describeSwitch(before: Webhook, after: Webhook): string | undefined {
-  if (isStopped(after)) return describeProblem(after)
+export function describeSwitch(before: Webhook, after: Webhook): string {
+  if (isStopped(after)) return describeState(after).text
   return before.status.skips_events ? 'The webhook starts with the next event.' : 'The webhook continues where it stopped.'
 }
 
@@ -46,7 +47,8 @@ export function nameRedelivery(webhook: Webhook, events: FailedEvent[]): string 
 export function describeRedelivery(webhook: Webhook, queued: number): string {
   return [
     queued > 0 && `Queued ${plural(queued, 'given-up event')}.`,
-    isRetrying(webhook) && 'Waiting events are being retried now.',
-    isStopped(webhook) && describeProblem(webhook),
+    webhook.status.condition === 'retrying' && 'Waiting events are being retried now.',
+    webhook.status.condition === 'down' && 'The receiver is failing, so one event is tried first. If it’s accepted, the others follow.',
+    isStopped(webhook) && describeState(webhook).text,
   ].filter(Boolean).join(' ') || 'There is nothing to send.'
 }

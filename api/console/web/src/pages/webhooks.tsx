@@ -15,7 +15,7 @@ import { Ago } from '../ui/time'
 import { Callout, Commands, Copy } from './parts'
 import { listAddress } from './sessions-search'
 import { enableWebhook, getWebhook, listFailedEvents, listWebhooks, redeliver, rotateSecret, testWebhook, type FailedEvent, type Webhook } from './webhooks-api'
-import { canResend, describeProblem, describeRedelivery, describeSwitch, nameRedelivery } from './webhooks-state'
+import { canResend, describeRedelivery, describeState, describeSwitch, nameRedelivery } from './webhooks-state'
 
 export const Webhooks = ({ rest }: PageProps) => (rest ? <WebhookPage key={rest} id={rest} /> : <WebhookList />)
 
@@ -54,10 +54,10 @@ function WebhookList() {
 const Moment = ({ at }: { at: string | null | undefined }) => (at ? <Ago at={at} /> : <span class="dim">Never</span>)
 
 function State({ of: webhook }: { of: Webhook }) {
-  const problem = describeProblem(webhook)
-  if (!problem && !webhook.status.last_success_at) return <><Mark level="info" /> No events sent yet<small class="webhook-note">Tests don’t count.</small></>
-  const reason = problem && webhook.status.last_problem
-  return <><Mark level={problem ? 'warn' : 'ok'} /> {problem ?? 'Works'}{reason && <small class="webhook-note">Last problem: {sentence(reason)}</small>}</>
+  const { level, text } = describeState(webhook)
+  const { condition, last_problem: problem } = webhook.status
+  const note = condition === 'no_events_yet' ? 'Tests and former URLs don’t count.' : level === 'warn' && problem && `Last problem: ${sentence(problem)}`
+  return <><Mark level={level} /> {text}{note && <small class="webhook-note">{note}</small>}</>
 }
 
 function WebhookPage({ id }: { id: string }) {
