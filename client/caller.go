@@ -237,14 +237,21 @@ func set(header http.Header, name, value string) {
 	}
 }
 
-// decode decodes the JSON body of an answer into a new T. With encoding/json, that would take a fifth of a read's CPU time. The
-// application's own types are still left to encoding/json.
-func decode[T any](a *answer, err error) (*T, error) {
+// decode decodes the JSON body of an answer into a new T.
+func decode[T any](a *answer, err error) (*T, error) { return decodeWith[T](json.Unmarshal, a, err) }
+
+// decodeSession is decode for the frequent answers with one session, where encoding/json would take a fifth of a read's CPU time.
+// The faster library uses package unsafe, so it gets only the types that TestDecodeSession_AgreesWithStandardLibrary checks.
+func decodeSession[T Created | sessionAnswer](a *answer, err error) (*T, error) {
+	return decodeWith[T](fastjson.Unmarshal, a, err)
+}
+
+func decodeWith[T any](unmarshal func([]byte, any) error, a *answer, err error) (*T, error) {
 	if err != nil {
 		return nil, err
 	}
 	v := new(T)
-	if err := fastjson.Unmarshal(a.body, v); err != nil {
+	if err := unmarshal(a.body, v); err != nil {
 		detail := "the response cannot be read: check that this client is as new as the nodes"
 		return nil, &Error{Code: CodeUnexpectedAnswer, Status: a.status, Detail: detail, cause: err}
 	}

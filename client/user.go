@@ -143,7 +143,7 @@ func (c *caller) create(ctx context.Context, session NewSession, options []Optio
 // begin sends a write that creates a session.
 func (c *caller) begin(ctx context.Context, w writeRequest, body any, t terms) (*Created, error) {
 	a, err := c.writeJSON(ctx, w, body, t)
-	created, err := decode[Created](a, err)
+	created, err := decodeSession[Created](a, err)
 	if err == nil {
 		created.Index = a.index()
 		c.client.written.note(sessionID(created.Token), created.Index)

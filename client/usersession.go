@@ -155,8 +155,12 @@ func (s *OneSession) Revoke(ctx context.Context, options ...Option) error {
 	return err
 }
 
+type sessionAnswer struct {
+	Session *Session `json:"session"`
+}
+
 func oneSession(a *answer, err error) (*Session, error) {
-	got, err := decode[struct{ Session *Session }](a, err)
+	got, err := decodeSession[sessionAnswer](a, err)
 	if err != nil {
 		return nil, err
 	}
