@@ -27,7 +27,7 @@ func TestBatches_ReturnWhatSingleReadsReturn(t *testing.T) {
 	for name, options := range map[string][]holdfast.Option{"local": nil, "strong": {holdfast.Strong()}} {
 		t.Run(name, func(t *testing.T) {
 			hf := newClient(t, cluster, 0)
-			alone := hf.ShareReads(2 + len(values))
+			alone := hf.ShareReads(func(calls int) bool { return calls == 2+len(values) })
 			var reads sync.WaitGroup
 			reads.Go(func() {
 				got, err := hf.Session(created.Token).Get(ctx, options...)

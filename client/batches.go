@@ -53,6 +53,10 @@ type batch struct {
 	body  []byte
 	calls int
 
+	waiting atomic.Int64 // the calls that still want their results; the last one to give up cancels the request
+	ctx     context.Context
+	cancel  context.CancelCauseFunc
+
 	done    chan struct{} // closed once the next fields are set
 	failure *answer       // a temporary error of the whole batch
 	err     error
@@ -108,16 +112,18 @@ func (b *batches) share(ctx context.Context, node *node, r *request) (*answer, e
 		if b.seal(group, joined) == 1 {
 			return nil, nil
 		}
-		b.post(ctx, group, joined)
+		go b.post(group, joined)
 	}
 	select {
 	case <-joined.done:
+		return joined.answer(position)
 	case <-ctx.Done():
 	}
-	if ctx.Err() != nil {
-		return nil, explain(ctx, node, ctx.Err())
+	if joined.waiting.Add(-1) == 0 {
+		joined.cancel(ctx.Err())
+		<-joined.done // by then, the idle connections to a dead machine are closed
 	}
-	return joined.answer(position)
+	return nil, explain(ctx, node, ctx.Err())
 }
 
 // appendCall appends a read as JSON. It returns nil if the read needs a request of its own.
@@ -157,10 +163,12 @@ func (b *batches) join(group batchGroup, call []byte) (*batch, int) {
 	joined := b.open[group]
 	if joined == nil || joined.calls == maxBatchCalls {
 		joined = &batch{body: []byte(`{"calls":[`), done: make(chan struct{})}
+		joined.ctx, joined.cancel = context.WithCancelCause(context.Background())
 		b.open[group] = joined
 	}
 	joined.body = append(joined.body, call...)
 	joined.calls++
+	joined.waiting.Add(1)
 	return joined, joined.calls - 1
 }
 
@@ -174,8 +182,8 @@ func (b *batches) seal(group batchGroup, sealed *batch) int {
 	return sealed.calls
 }
 
-// post sends a batch in the context of its first call, and stores the outcome. If that context ends, the other calls go alone.
-func (b *batches) post(ctx context.Context, group batchGroup, sent *batch) {
+// post sends a batch, and stores the outcome in it.
+func (b *batches) post(group batchGroup, sent *batch) {
 	defer close(sent.done)
 	// The Idempotency-Key only tells net/http and load balancers that they may send the request again.
 	header := http.Header{"Authorization": {b.authorization.Reveal()}, "Content-Type": {"application/json"}, "Idempotency-Key": {rand.Text()}}
@@ -183,10 +191,7 @@ func (b *batches) post(ctx context.Context, group batchGroup, sent *batch) {
 		header.Set("Holdfast-Wait", "no")
 	}
 	body := append(sent.body[:len(sent.body)-1], "]}"...)
-	a, err := b.exchange(ctx, group.node, &request{method: http.MethodPost, path: "/api/batch/", header: header, body: body})
-	if ctx.Err() != nil {
-		return
-	}
+	a, err := b.exchange(sent.ctx, group.node, &request{method: http.MethodPost, path: "/api/batch/", header: header, body: body})
 	if err != nil || passing(a.status) {
 		sent.failure, sent.err = a, err
 		return

@@ -134,7 +134,8 @@ func TestBatches_CancellationAffectsOnlyItsOwnRead(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			time.AfterFunc(10*time.Millisecond, cancel)
-			client := new(batchingNode).client(t)
+			node := new(batchingNode)
+			client := node.client(t)
 			failed := make(chan int)
 			go func() {
 				failed <- readAtOnce(t, client, busyReads+4, func(i int) (context.Context, []Option) {
@@ -145,8 +146,8 @@ func TestBatches_CancellationAffectsOnlyItsOwnRead(t *testing.T) {
 			if running := client.transport.batches.running.Load(); running != busyReads+3 {
 				t.Errorf("%d reads are still running", running)
 			}
-			if n := <-failed; n != 1 {
-				t.Errorf("%d reads failed", n)
+			if n := <-failed; n != 1 || node.alone != busyReads-1 {
+				t.Errorf("%d reads failed, and %d went alone", n, node.alone)
 			}
 		})
 	}

@@ -23,12 +23,13 @@ func (c *Client) DialWith(dial func(ctx context.Context, network, address string
 	c.own.DialContext = dial
 }
 
-// ShareReads makes each batch wait until it has this many calls. The result counts the requests for single reads.
-func (c *Client) ShareReads(calls int) (alone *atomic.Int64) {
+// ShareReads makes each read join a batch, which leaves once isFull accepts the number of its calls. The result counts the
+// requests for single reads.
+func (c *Client) ShareReads(isFull func(calls int) bool) (alone *atomic.Int64) {
 	b, alone := c.transport.batches, new(atomic.Int64)
 	b.running.Add(busyReads)
 	b.gather = func() {
-		for joined := 0; joined < calls; runtime.Gosched() {
+		for joined := 0; !isFull(joined); runtime.Gosched() {
 			b.mu.Lock()
 			for _, open := range b.open {
 				joined = open.calls

@@ -1,12 +1,14 @@
 package holdfast_test
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"io"
 	"net"
 	"net/http"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -25,6 +27,8 @@ type retryCase struct {
 	Home                                    *sickness
 	All, After                              sickness
 	MayFail                                 bool
+
+	batches bool // the reads that begin together share a request
 }
 
 type sickness struct {
@@ -69,7 +73,13 @@ func (f *fakeNodes) dial(context.Context, string, string) (net.Conn, error) {
 }
 
 func (f *fakeNodes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	_, _ = io.Copy(io.Discard, r.Body)
+	body, _ := io.ReadAll(r.Body)
+	calls, response := int64(1), "{}"
+	if r.URL.Path == "/api/batch/" {
+		calls = int64(bytes.Count(body, []byte(`"method"`)))
+		const result = `{"status":200,"headers":{"holdfast-index":"aaaaaaaaaaaaaaaa.7"},"body":"{}"}`
+		response = `{"results":[` + strings.Repeat(result+",", int(calls)-1) + result + "]}"
+	}
 	since, isCall, atHome := f.since.Load(), r.URL.Path != "/readyz", "http://"+r.Host == f.home
 	node := f.All
 	if since == nil {
@@ -85,9 +95,9 @@ func (f *fakeNodes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	forgotten := node.Forgotten && r.Context().Value(isOldKey{}) == true
 	if since != nil && isCall && !forgotten {
-		f.requests.Add(1)
+		f.requests.Add(calls)
 		if atHome {
-			f.atHome.Add(1)
+			f.atHome.Add(calls)
 		}
 	}
 	if node.Frozen || forgotten {
@@ -109,7 +119,7 @@ func (f *fakeNodes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_, _ = io.WriteString(w, `{"code":"`+node.Rejects+`"}`)
 		return
 	}
-	_, _ = io.WriteString(w, "{}")
+	_, _ = io.WriteString(w, response)
 }
 
 func TestTransport_SharedCases(t *testing.T) {
@@ -117,6 +127,9 @@ func TestTransport_SharedCases(t *testing.T) {
 	must.Do(t, json.Unmarshal(must.Get(os.ReadFile("testdata/retries.json"))(t), &table))
 	for _, c := range table.Cases {
 		t.Run(c.Name, func(t *testing.T) { synctest.Test(t, c.run) })
+		if c.batches = c.Call == "read" && c.Callers > 1; c.batches {
+			t.Run(c.Name+" in batches", func(t *testing.T) { synctest.Test(t, c.run) })
+		}
 	}
 }
 
@@ -124,6 +137,9 @@ func (c retryCase) run(t *testing.T) {
 	hf := must.Get(holdfast.New(holdfast.Config{Addresses: []string{"a", "b", "c"}[:c.Nodes], Key: someKey, Timeout: c.Timeout * time.Millisecond}))(t)
 	nodes := &fakeNodes{retryCase: c, home: hf.Home(), accepted: make(chan net.Conn), closed: make(chan struct{})}
 	hf.DialWith(nodes.dial)
+	if c.batches {
+		hf.ShareReads(func(int) bool { time.Sleep(time.Nanosecond); return true })
+	}
 	server := &http.Server{Handler: nodes, ConnContext: func(ctx context.Context, _ net.Conn) context.Context {
 		return context.WithValue(ctx, isOldKey{}, nodes.since.Load() == nil)
 	}}

@@ -178,7 +178,8 @@ func (t *transport) exchange(ctx context.Context, node *node, r *request) (*answ
 	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(c httptrace.GotConnInfo) { reused = c.Reused }})
 	response, err := t.send(traced, node, r, bytes.NewReader(r.body))
 	if err != nil {
-		if reused && (errors.Is(ctx.Err(), context.DeadlineExceeded) || time.Since(began) >= overdueTime) {
+		late := errors.Is(errors.Join(ctx.Err(), context.Cause(ctx)), context.DeadlineExceeded) // for a batch, that is the cause
+		if reused && (late || time.Since(began) >= overdueTime) {
 			t.http.CloseIdleConnections() // a NAT may have forgotten them all, or they may all lead to the same dead machine
 		}
 		return nil, explain(ctx, node, err)
