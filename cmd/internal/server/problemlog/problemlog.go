@@ -46,7 +46,7 @@ type problems struct {
 type problem struct {
 	message, component, details, remedy string
 	first, last                         time.Time
-	pause                               time.Duration // between the last two
+	pause                               time.Duration // between the last two that had no news between them
 	untilRestart                        bool
 	isNews                              bool // its component has logged something else since, perhaps that the problem was solved
 }
@@ -134,13 +134,27 @@ func (ps *problems) add(key string, p *problem) (repeats bool) {
 	maps.DeleteFunc(ps.byKey, func(_ string, old *problem) bool { return !old.untilRestart && p.last.Sub(old.last) > quiet })
 	before := ps.byKey[key]
 	if before != nil {
-		p.first, p.pause = before.first, p.last.Sub(before.last)
+		p.follow(before)
 	}
 	if before != nil || len(ps.byKey) < maxProblems {
 		ps.byKey[key] = p
 	}
 	return before != nil && !before.isNews
 }
+
+// follow continues the earlier problem, unless the same message only comes from another outage.
+func (p *problem) follow(before *problem) {
+	p.pause = p.last.Sub(before.last)
+	if p.untilRestart || p.pause < lasting/2 || !before.isOverdue(p.last) {
+		p.first = before.first
+	}
+	if before.isNews { // "not ready" after "ready again" doesn't say when to expect the next one
+		p.pause = before.pause
+	}
+}
+
+// isOverdue reports whether the next message should have come by now.
+func (p *problem) isOverdue(now time.Time) bool { return now.Sub(p.last) > 2*p.pause+2*time.Second }
 
 // isOfLibrary reports whether Raft or memberlist complains, usually about another node, whose status already shows the problem.
 func (p *problem) isOfLibrary() bool {
@@ -153,7 +167,7 @@ func (h *Handler) Findings(now time.Time) (found []health.Finding) {
 	defer h.problems.mu.Unlock()
 	for _, key := range slices.Sorted(maps.Keys(h.problems.byKey)) {
 		p := h.problems.byKey[key]
-		goesOn := p.last.Sub(p.first) >= lasting && now.Sub(p.last) <= 2*p.pause+2*time.Second
+		goesOn := p.last.Sub(p.first) >= lasting && p.pause > 0 && !p.isOverdue(now)
 		if (goesOn || p.untilRestart) && !p.isOfLibrary() && len(found) < maxFindings {
 			found = append(found, health.Warning("log", cmp.Or(p.remedy, "remove the cause; this node's log may say more"),
 				"since %s: %s%s", p.first.UTC().Format(time.RFC3339), p.message, p.details))

@@ -40,6 +40,34 @@ func TestHandler_LogsRepeatsOnceAndKeepsFinding(t *testing.T) {
 	}
 }
 
+func TestHandler_SeparateOutagesAreNoFinding(t *testing.T) {
+	for name, c := range map[string]struct {
+		seconds []time.Duration // before each warning
+		solved  bool            // the component logs something else after each warning
+		found   bool
+	}{
+		"two outages":             {seconds: []time.Duration{0, 70}},
+		"a long and a short one":  {seconds: []time.Duration{0, 5, 5, 5, 60}},
+		"each has ended":          {seconds: []time.Duration{0, 20, 20, 20, 20}, solved: true},
+		"a reminder every minute": {seconds: []time.Duration{0, 60, 60}, found: true},
+		"irregular requests":      {seconds: []time.Duration{0, 1, 20, 2, 25, 1, 15}, found: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			log, h, _ := newLog(slog.LevelInfo)
+			for _, seconds := range c.seconds {
+				time.Sleep(seconds * time.Second)
+				log.Warn("not ready", "reason", "fresh: last proof 5 s ago")
+				if c.solved {
+					log.Info("ready again")
+				}
+			}
+			if found := h.Findings(time.Now()); (len(found) > 0) != c.found {
+				t.Errorf("%s: %v", name, found)
+			}
+		})
+	}
+}
+
 func TestHandler_LogsNewProblems(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, h, count := newLog(slog.LevelInfo)
