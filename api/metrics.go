@@ -106,10 +106,20 @@ func (m *metrics) observe(c *request.Call) {
 		of, took := m.routes[c.Route], time.Since(c.Started)
 		of.durations[which].Observe(took.Seconds())
 		if of.inFigures {
-			m.figures.Observe(c.Route.Writes, took, c.Status >= http.StatusInternalServerError && !c.NoRoom)
+			m.figures.Observe(c.Route.Writes, took, outcomeOf(c))
 		}
 	}
 	m.count(c.Route, which, c.Status)
+}
+
+func outcomeOf(c *request.Call) figures.Outcome {
+	switch {
+	case c.Status >= http.StatusInternalServerError && !c.NoRoom:
+		return figures.Failed
+	case c.Status >= http.StatusBadRequest:
+		return figures.Rejected
+	}
+	return figures.Succeeded
 }
 
 // count counts one response by route, method and status. It is also called for requests that are rejected before they

@@ -73,27 +73,41 @@ func quantile(counts []uint64, share float64) (d time.Duration, ok bool) {
 	return 0, false // impossible: the share is at most 1
 }
 
-// Requests counts the requests that one node has served. Counting takes one atomic addition, and no lock.
+// Requests counts the requests that one node has served. Counting takes no lock.
 type Requests struct {
 	reads, writes [buckets]atomic.Uint64
 	errors        atomic.Uint64
+	failedWrites  atomic.Uint64
 }
 
-// Observe counts a completed request. The argument "failed" says that the node could not serve it as it should.
-func (r *Requests) Observe(writes bool, took time.Duration, failed bool) {
+// Outcome says how a request ended.
+type Outcome int
+
+// The outcomes.
+const (
+	Succeeded Outcome = iota
+	Rejected          // the client made a mistake, reached a limit, or gave up
+	Failed            // the node could not serve the request as it should
+)
+
+// Observe counts a completed request.
+func (r *Requests) Observe(writes bool, took time.Duration, outcome Outcome) {
 	counts := &r.reads
 	if writes {
 		counts = &r.writes
 	}
 	counts[bucketOf(took)].Add(1)
-	if failed {
+	if outcome == Failed {
 		r.errors.Add(1)
+	}
+	if writes && outcome != Succeeded {
+		r.failedWrites.Add(1)
 	}
 }
 
 // Counters returns the present counts.
 func (r *Requests) Counters() clusterstatus.Counters {
-	return clusterstatus.Counters{Reads: load(&r.reads), Writes: load(&r.writes), Errors: r.errors.Load()}
+	return clusterstatus.Counters{Reads: load(&r.reads), Writes: load(&r.writes), Errors: r.errors.Load(), FailedWrites: r.failedWrites.Load()}
 }
 
 // load copies the counts up to the last one that is not 0.

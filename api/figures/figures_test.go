@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -39,7 +40,7 @@ func TestQuantile_WithinTenPercent(t *testing.T) {
 	for range 10_000 {
 		d := time.Duration(random.ExpFloat64() * float64(3*time.Millisecond))
 		all = append(all, d)
-		r.Observe(false, d, false)
+		r.Observe(false, d, Succeeded)
 	}
 	slices.Sort(all)
 	for _, share := range []float64{.5, .99} {
@@ -109,9 +110,21 @@ func (c *cluster) serve(n int) {
 	for _, m := range c.members {
 		for i := range n {
 			if !m.down {
-				m.requests.Observe(i%4 == 0, time.Millisecond, i == 0)
+				m.requests.Observe(i%4 == 0, time.Millisecond, map[int]Outcome{1: Failed}[i])
 			}
 		}
+	}
+}
+
+func TestHistory_CountsOnlyWritesThatSucceeded(t *testing.T) {
+	c, h := newCluster(), new(History)
+	c.next(t, h, "n1")
+	for _, outcome := range []Outcome{Succeeded, Rejected, Failed, Failed} {
+		c.members[0].requests.Observe(true, time.Millisecond, outcome)
+		c.members[0].requests.Observe(false, time.Millisecond, outcome)
+	}
+	if got := c.next(t, h, "n1"); !strings.Contains(got, `"requests":4,"writes":0.5,"errors":2,`) {
+		t.Error(got)
 	}
 }
 

@@ -26,7 +26,7 @@ const (
 type Point struct {
 	At       int64    `json:"at"` // milliseconds since 1970, by the clock of the node that was asked
 	Requests *float64 `json:"requests"`
-	Writes   *float64 `json:"writes"`
+	Writes   *float64 `json:"writes"` // only those that succeeded
 	Errors   *float64 `json:"errors"`
 	ReadP50  *float64 `json:"read_p50_ms"`
 	ReadP99  *float64 `json:"read_p99_ms"`
@@ -160,7 +160,7 @@ func (r *rates) add(before, now sample) {
 	reads := addTo(&r.readTimes, before.Reads, now.Reads)
 	writes := addTo(&r.writeTimes, before.Writes, now.Writes)
 	r.requests += float64(reads+writes) / seconds
-	r.writes += float64(writes) / seconds
+	r.writes += float64(writes-min(writes, increase(before.FailedWrites, now.FailedWrites))) / seconds
 	r.errors += float64(increase(before.Errors, now.Errors)) / seconds
 }
 

@@ -182,13 +182,14 @@ func TestFigures_CountOnlyApplications(t *testing.T) {
 	n.Do("GET", "/api/sessions/?user_id=alice", "", Bearer(n.Service)).Want(200)
 	n.Do("GET", "/cluster/status/", "", Bearer(n.Operator)).Want(200)
 	n.Do("GET", "/readyz", "").Want(200)
+	n.Do("POST", "/api/sessions/create/", `{"user_id":`, Bearer(n.Service)).Want(400)
 	n.Sessions.Mu.Lock()
 	n.Sessions.Fail = session.ErrNoLeader
 	n.Sessions.Mu.Unlock()
 	n.Do("POST", "/api/sessions/create/", `{"user_id":"bob"}`, Bearer(n.Service)).Want(503)
 	add()
 	a := n.Do("GET", "/cluster/figures/?since=1772366400000", "", Bearer(n.Operator)).Want(200)
-	if !strings.Contains(a.Body, `"points":[{"at":1772366402000,"requests":1.5,"writes":1,"errors":0.5,`) {
+	if !strings.Contains(a.Body, `"points":[{"at":1772366402000,"requests":2,"writes":0.5,"errors":0.5,`) {
 		t.Error(a.Body)
 	}
 	n.Do("GET", "/cluster/figures/?since=now", "", Bearer(n.Operator)).Want(400)

@@ -73,20 +73,25 @@ type countedValues struct {
 func (v countedValues) ReadValues(ctx context.Context, r session.ReadValues) (session.ValuesRead, error) {
 	began := time.Now()
 	read, err := v.Store.ReadValues(ctx, r)
-	v.requests.Observe(false, time.Since(began), failed(err))
+	v.requests.Observe(false, time.Since(began), outcomeOf(err))
 	return read, err
 }
 
 func (v countedValues) ChangeValues(ctx context.Context, c session.ChangeValues) ([]session.ValueResult, error) {
 	began := time.Now()
 	results, err := v.Store.ChangeValues(ctx, c)
-	v.requests.Observe(true, time.Since(began), failed(err))
+	v.requests.Observe(true, time.Since(began), outcomeOf(err))
 	return results, err
 }
 
-// failed reports whether an error is not the client's fault.
-func failed(err error) bool {
-	return err != nil && !errors.Is(err, session.ErrInvalidRequest) && !errors.Is(err, session.ErrPayloadTooLarge)
+func outcomeOf(err error) figures.Outcome {
+	switch {
+	case errors.Is(err, session.ErrInvalidRequest), errors.Is(err, session.ErrPayloadTooLarge):
+		return figures.Rejected
+	case err != nil:
+		return figures.Failed
+	}
+	return figures.Succeeded
 }
 
 // redisGrant implements redis.Credentials.

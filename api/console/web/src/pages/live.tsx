@@ -20,7 +20,7 @@ interface Plot extends Pick<ChartProps, 'title' | 'unit' | 'format' | 'tenfold'>
 
 const plots: Plot[] = [
   { title: 'Requests', unit: 'per second', format: formatFigure, lines: [{ name: 'All', measure: 'requests', look: 'area' }, { name: 'Errors', measure: 'errors', look: 'fail' }] },
-  { title: 'Writes', unit: 'per second', format: formatFigure, lines: [{ name: 'Writes', measure: 'writes', look: 'area' }] },
+  { title: 'Writes', unit: 'per second', format: formatFigure, lines: [{ name: 'Succeeded', measure: 'writes', look: 'area' }] },
   { title: 'Live sessions', unit: '', format: formatCount, lines: [{ name: 'Sessions', measure: 'sessions', look: 'area' }] },
   { title: 'Read latency', unit: '', tenfold: true, format: formatDuration, lines: [{ name: 'Median', measure: 'read_p50_ms', look: 'main' }, { name: '99 %', measure: 'read_p99_ms', look: 'second' }] },
   { title: 'Write latency', unit: '', tenfold: true, format: formatDuration, lines: [{ name: 'Median', measure: 'write_p50_ms', look: 'main' }, { name: '99 %', measure: 'write_p99_ms', look: 'second' }] },
