@@ -3073,7 +3073,8 @@ paths:
       summary: Download a stored backup.
       description: |
         Needs a backup or operator key. Any node streams the file from the member that has it. An encrypted backup stays encrypted.
-        A backup that is listed as `damaged` gets 404.
+        A backup that is listed as `damaged` gets 404. Only the console's downloads are verified first, so get the backup's
+        contents before you download it, or run `holdfast snapshot download`.
       x-codeSamples:
         - lang: Shell
           source: |
@@ -3811,7 +3812,7 @@ components:
       properties:
         at: {type: integer, description: Milliseconds since 1970.}
         requests: {type: [number, "null"], description: "Requests to `/api/`, and those of the Redis port."}
-        writes: {type: [number, "null"], description: Requests that change something.}
+        writes: {type: [number, "null"], description: Requests that change something and have succeeded.}
         errors: {type: [number, "null"], description: "Requests with a status of 500 or above, or a corresponding error of the Redis port."}
         read_p50_ms: {type: [number, "null"], description: "The median latency of reads."}
         read_p99_ms: {type: [number, "null"], description: "The 99th percentile of the latency of reads."}

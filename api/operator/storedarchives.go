@@ -124,5 +124,14 @@ func InspectArchive(a StoredArchives, c *request.Call) error {
 
 // DownloadArchive serves GET /cluster/archives/:node/:name/file/.
 func DownloadArchive(a StoredArchives, c *request.Call) error {
-	return sendArchive(c, func(ctx context.Context) (Archive, error) { return a.Open(ctx, c.Param("node"), c.Param("name")) })
+	node, name := c.Param("node"), c.Param("name")
+	return sendArchive(c, func(ctx context.Context) (Archive, error) {
+		// The command verifies what it receives, but a browser can't. Contents marks a damaged archive, and Open rejects that.
+		if c.Staff != nil {
+			if _, err := a.Contents(ctx, node, name); err != nil {
+				return Archive{}, err
+			}
+		}
+		return a.Open(ctx, node, name)
+	})
 }

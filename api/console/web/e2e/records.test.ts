@@ -73,6 +73,22 @@ inChromium('on three real nodes', () => {
     await staff.leave()
   })
 
+  test.each(['n2', 'n3'])('a backup on %s that is damaged after its verification fails to download, and is marked', async (node) => {
+    const archive = await saveOn(node)
+    const staff = await arrive('/backups')
+    const { page } = staff
+    await staff.open(archive.page)
+    const link = page.getByRole('link', { name: 'Download this' })
+    await link.waitFor()
+    truncateSync(archive.file, 100)
+    const [download] = await Promise.all([page.waitForEvent('download'), link.click()])
+    expect(await download.failure()).not.toBeNull()
+    const { archives } = await ask<Archives>(first, '/cluster/archives/')
+    expect(archives.find((each) => each.node === node && each.name === archive.name)?.damaged).toBe(true)
+    await page.getByText('This backup can’t be restored. Its file is damaged.').waitFor()
+    await staff.leave()
+  })
+
   test('the audit trail finds the logout of a device by its user', async () => {
     const { session } = await logIn('grace', firefox)
     const staff = await arrive(`/sessions/${session.id}`)

@@ -17,13 +17,17 @@ export const archiveAddress = (node: string, name: string) => `/backups?${new UR
 
 export function ArchivePage({ node, name }: { node: string; name: string }) {
   const contents = usePoll((signal) => getContents(node, name, signal), 0, [node, name])
-  const archives = usePoll(getArchives, 0)
+  const archives = usePoll(getArchives, 5_000)
   const status = usePoll(getStatus, 0)
   const top = useRef<HTMLDivElement>(null)
   // The path is that of the list, so the shell does not move the focus.
   useEffect(() => top.current?.querySelector('h1')?.focus({ preventScroll: true }), [])
 
   const archive = archives.data?.archives.find((each) => each.node === node && each.name === name)
+  // A download verifies the file again, and the list shows if that has failed.
+  useEffect(() => {
+    if (archive?.damaged && contents.data?.whole) contents.refresh()
+  }, [archive?.damaged])
   const dir = archives.data?.nodes.find((each) => each.node === node)?.dir
   const addr = status.data?.members.find(({ id }) => id === node)?.http_addr
   return (
