@@ -24,6 +24,8 @@ type stallWatch struct {
 	mu    sync.Mutex
 	beat  time.Time
 	ended time.Time // of the last stall
+	// lasted is the length of the last stall by the monotonic clock, so a wall clock that was set forward adds nothing.
+	lasted time.Duration
 }
 
 // recent reports whether a stall has just ended. It also counts as a beat, because after a stall, requests may run before
@@ -34,10 +36,17 @@ func (w *stallWatch) recent() bool {
 	now := time.Now()
 	// The monotonic clock may stop while a virtual machine is suspended, so compare the wall clock as well.
 	if max(now.Sub(w.beat), now.Round(0).Sub(w.beat)) >= minStall {
-		w.ended = now
+		w.ended, w.lasted = now, now.Sub(w.beat)
 	}
 	w.beat = now
 	return now.Sub(w.ended) < afterStall
+}
+
+// LastStall returns when this process last continued after it was frozen for some seconds, and for how long it was frozen.
+func (s *Sessions) LastStall() (ended time.Time, lasted time.Duration, ok bool) {
+	s.stalls.mu.Lock()
+	defer s.stalls.mu.Unlock()
+	return s.stalls.ended, s.stalls.lasted, s.stalls.lasted >= minStall
 }
 
 func (w *stallWatch) run(ctx context.Context) { every(ctx, beatInterval, func() { w.recent() }) }

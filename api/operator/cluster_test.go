@@ -142,7 +142,7 @@ func TestTimeline_ForOperators(t *testing.T) {
 		t.Fatal(err)
 	}
 	n := NewNode(t, func(c *api.Config) {
-		c.Timeline = timeline.New(store, func() (time.Time, bool) { return time.Time{}, false }, slog.New(slog.DiscardHandler))
+		c.Timeline = timeline.New(store, func(context.Context) *timeline.Outage { return nil }, slog.New(slog.DiscardHandler))
 	})
 	const election = `{"at":"2026-03-01T13:00:00.000Z","kind":"election","level":"warn","node":"n2",` +
 		`"text":"n2 took over from n1, which stopped responding. Writes paused for 0.6 s.","pause_ms":612,"count":1}`

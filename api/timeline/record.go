@@ -47,6 +47,7 @@ func (r *record) observe(seen *Observation) {
 			r.Since = min(now, r.Events[0].At)
 		}
 	}
+	r.addFrozen(&seen.Status, now)
 	r.addStall(&seen.Status, now)
 	r.addAudited(seen.Audit, rejected)
 	slices.SortStableFunc(r.Events, func(a, b event) int { return cmp.Compare(a.last(), b.last()) })

@@ -2,6 +2,7 @@ package timeline
 
 import (
 	"math"
+	"slices"
 
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 )
@@ -18,6 +19,23 @@ const (
 	recentMS = 60_000
 )
 
+// addFrozen records the members that report that they were frozen, unless the record has that outage already. If they were a
+// majority, no leader could record it at the time.
+func (r *record) addFrozen(status *clusterstatus.Status, now int64) {
+	for _, m := range status.Members {
+		f := m.Frozen
+		if f == nil || !m.Configured || f.From < r.Since || now-f.Until > recentMS {
+			continue
+		}
+		known := func(e *event) bool {
+			return e.Kind == KindDown && !e.stalled() && e.Node == m.ID && e.At <= f.Until+slackMS && (e.lasts() || e.Until >= f.From)
+		}
+		if r.lastIndex(known) < 0 {
+			r.add(event{At: f.From, Until: f.Until, Kind: KindDown, Node: m.ID})
+		}
+	}
+}
+
 // addStall records the time in which no member had a leader, unless the record has it already. If an election has ended that
 // time, its pause is corrected.
 func (r *record) addStall(status *clusterstatus.Status, now int64) {
@@ -27,10 +45,17 @@ func (r *record) addStall(status *clusterstatus.Status, now int64) {
 	}
 	pause := until - from
 	during := func(e *event) bool { return e.At <= until+slackMS && max(e.last(), e.Until) >= from }
+	elected := r.lastIndex(func(e *event) bool { return during(e) && e.Kind == KindElection && e.Cause != causeHandedOver })
+	frozenFollower := func(m clusterstatus.Member) bool {
+		e := &r.Events[elected]
+		return m.ID == e.Node && m.ID != e.From && m.Frozen != nil && m.Frozen.From < until && m.Frozen.Until > from
+	}
+	if elected >= 0 && slices.ContainsFunc(status.Members, frozenFollower) {
+		r.Events[elected].From = "" // the new leader can't know whether the former one stopped responding
+	}
 	if r.lastIndex(func(e *event) bool { return during(e) && e.PauseMS >= pause-slackMS }) >= 0 {
 		return
 	}
-	elected := r.lastIndex(func(e *event) bool { return during(e) && e.Kind == KindElection && e.Cause != causeHandedOver })
 	if elected >= 0 {
 		r.Events[elected].PauseMS = pause
 		return

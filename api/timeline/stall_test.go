@@ -63,6 +63,32 @@ func TestTimeline_ReportsPauseThatAllMembersSaw(t *testing.T) {
 	}
 }
 
+func TestTimeline_NamesFrozenMajority(t *testing.T) {
+	s := newScene(t)
+	frozen := &clusterstatus.Gap{From: s.now.UnixMilli(), Until: s.now.UnixMilli() + 23_000}
+	s.now = s.now.Add(23 * time.Second)
+	for i := range s.status.Members {
+		s.status.Members[i].Gap = frozen
+	}
+	s.member("n2").Frozen, s.member("n3").Frozen = frozen, frozen
+	s.elect("n2", Election{Former: "n1", Pause: 23 * time.Second})
+	s.pass(time.Hour)
+	s.want(24, formed,
+		"12:10:00 warn n2 did not respond for 23 s.",
+		"12:10:00 warn n3 did not respond for 23 s.",
+		"12:10:23 fail n2 became the leader after a majority of the nodes was down. Writes paused for at most 23 s.")
+}
+
+func TestTimeline_NamesFrozenFollowerOnce(t *testing.T) {
+	s := newScene(t)
+	from := s.now.UnixMilli()
+	s.stop("n3")
+	s.pass(10 * time.Second)
+	s.member("n3").State, s.member("n3").Frozen = "follower", &clusterstatus.Gap{From: from, Until: s.now.UnixMilli()}
+	s.pass(time.Hour)
+	s.want(24, formed, "12:10:02 warn n3 did not respond for 10 s.")
+}
+
 func TestTimeline_OldGapOfLastMemberIsNoPause(t *testing.T) {
 	s := newScene(t)
 	s.member("n1").Gap = &clusterstatus.Gap{From: s.now.UnixMilli() - 23_000, Until: s.now.UnixMilli()}

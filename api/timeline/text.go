@@ -2,6 +2,7 @@ package timeline
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/dustin/go-humanize"
@@ -128,6 +129,14 @@ func (e *event) archiveText() string {
 		return fmt.Sprintf("%s saved %d backups; the latest is %s.", e.Node, e.Count, size)
 	}
 	return fmt.Sprintf("%s saved a backup (%s).", e.Node, size)
+}
+
+func (o *Outage) text() string {
+	text := "This node can't find a leader, so writes through it fail."
+	if len(o.Down) > 0 {
+		text += fmt.Sprintf(" It gets no response from %s.", strings.Join(o.Down, ", "))
+	}
+	return text + " Later events will appear here once it reaches a majority of the voters."
 }
 
 // span returns a duration with its one or two largest units.

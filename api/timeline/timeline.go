@@ -5,7 +5,7 @@
 // document also has the status that was last compared, so the next leader misses nothing.
 //
 //	compare    finds the events between two statuses     compare.go; persons from the audit trail: audit.go
-//	addStall   finds pauses that no election shows       stall.go
+//	addStall   finds pauses that no election shows       stall.go; addFrozen names the nodes
 //	record     the document; combines repeated events    record.go
 //	Recorder   stores the document                       recorder.go
 //	View       an event with its text                    view.go, text.go

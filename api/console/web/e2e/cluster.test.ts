@@ -4,6 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { Page } from 'playwright-core'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Node } from '../../../../client/js/testing/cluster'
+import type { Timeline } from '../src/api'
 import { arrive, ask, cluster, firefox, first, inChromium, logIn, useNodes } from './nodes'
 import type { Staff } from './staff'
 
@@ -273,6 +274,35 @@ inChromium('on three real nodes', () => {
     await row(onLeader.page, next.id, 'Leader') // the page of the node that was dead goes on by itself
     await onLeader.page.getByText('Not up to date').waitFor({ state: 'detached' })
     await Promise.all([overview, live, timeline, onLeader].map((staff) => staff.leave(/ERR_CONNECTION_REFUSED|ERR_CONNECTION_RESET|ERR_EMPTY_RESPONSE|status of (404|409|503)/)))
+  })
+
+  test('while both followers are frozen, Live shows no writes, and the timeline names them', async () => {
+    const leader = await cluster.leader()
+    const followers = cluster.nodes.filter((node) => node !== leader)
+    const [live, timeline] = await Promise.all([arrive('/live', { at: leader }), arrive('/timeline', { at: leader })])
+    const { token } = await logIn('ada', firefox)
+    const { now: before } = await ask<{ now: number }>(leader, '/cluster/figures/')
+    const thaw = async () => void (await Promise.all(followers.map((node) => node.thaw())))
+    onTestFinished(thaw)
+    await Promise.all(followers.map((node) => node.freeze()))
+    await expect.poll(() => leader.answers('/readyz')).toBe(false)
+    await timeline.page.getByText(`It gets no response from ${followers.map(({ id }) => id).join(', ')}.`).waitFor()
+
+    // Each value is that of the newest point, so the same one must have errors and no writes.
+    const failsWithoutWrites = () => live.page.getByRole('figure').evaluateAll((charts) => {
+      const [requests, writes] = charts.map((chart) => [...chart.querySelectorAll('dd')].map(({ textContent }) => parseFloat(textContent)))
+      return requests![1]! > 0 && writes![0] === 0
+    })
+    await whileWriting(leader, token, () => expect.poll(failsWithoutWrites).toBe(true))
+
+    await thaw()
+    for (const { id } of followers) {
+      const named = async () => (await ask<Timeline>(leader, `/cluster/timeline/?since=${new Date(before).toISOString()}`)).events
+        .find(({ node, text }) => node === id && /did not respond|was down \d+ times/.test(text))?.text
+      await expect.poll(named).toBeDefined()
+      await timeline.page.getByText((await named())!).first().waitFor()
+    }
+    await Promise.all([live, timeline].map((staff) => staff.leave(/status of 503/)))
   })
 
   // This test is the last one: after a revocation, nodes without a majority reject all keys.
