@@ -87,6 +87,7 @@ inChromium('filters on three real nodes', () => {
       expect(await staff.page.getByRole('rowheader').allInnerTexts()).toEqual([name])
       expect(await exportedColumn(staff, 2)).toEqual([name])
     }
+    expect(await staff.exportedName()).toBe('sessions-dana-device-unknown')
     expect(run('sessions', 'list', 'dana', '--device', 'Safari').split('\n').slice(1)).toEqual([expect.stringContaining('Safari on iPhone')])
     await staff.leave()
   })
@@ -98,6 +99,7 @@ inChromium('filters on three real nodes', () => {
     expect(await staff.page.getByRole('button', { name: /^Export/ }).innerText()).toBe('Export 1 session')
     expect(await staff.exported()).toHaveLength(2)
     await staff.told('Exported 1 session.')
+    expect(await staff.exportedName()).toBe('sessions-eve-selected')
     await staff.leave()
   })
 

@@ -38,6 +38,7 @@ inChromium('people who share a user ID', () => {
     await page.getByRole('dialog').getByRole('button', { name: 'Log out everywhere' }).click()
     await staff.told('Ended 1 session of dee (4, tenant lists).')
     expect(await live(logins)).toEqual(['zoe', 'max'])
+    await page.getByText('Logged out on one, several, or all devices with the key “alice”').waitFor()
 
     // Her ended session doesn't borrow the name of somebody who is still logged in.
     await page.getByRole('link', { name: 'Firefox on Linux' }).first().click()
@@ -51,6 +52,14 @@ inChromium('people who share a user ID', () => {
     await staff.told('Ended 1 session of max (4, tenant acme).')
     expect(await live(logins)).toEqual(['zoe'])
     await staff.leave(/status of 404/)
+
+    // Her key is named alice. The column also shows her role.
+    const operator = await arrive('/audit')
+    expect(await operator.exportedName()).toBe('holdfast-audit')
+    await operator.page.getByLabel('Filter').fill('support everywhere')
+    await expect.poll(() => operator.page.getByRole('cell', { name: 'alice support' }).count()).toBe(2)
+    expect(await operator.exportedName()).toBe('holdfast-audit-matching-support-everywhere')
+    await operator.leave()
   })
 
   test('an address names a person, or lets the reader choose', async () => {

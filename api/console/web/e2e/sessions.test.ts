@@ -68,7 +68,7 @@ inChromium('sessions on three real nodes', () => {
     await staff.press('Log out everywhere')
     await page.getByRole('dialog', { name: `Log out ${kim} everywhere?` }).getByRole('button', { name: 'Log out everywhere' }).click()
     await staff.told(`Ended 1 session of ${kim}.`)
-    await page.getByText('Logged out everywhere with the key “operator”').waitFor()
+    await page.getByText('Logged out everywhere, or on all other devices, with the key “operator”').waitFor()
     await page.getByRole('heading', { name: kim }).waitFor()
     await staff.leave()
   })
@@ -231,6 +231,9 @@ inChromium('sessions on three real nodes', () => {
     await staff.told(`Ended 1 session of ${user}. Every node rejects it.`)
     await staff.sees('This session has ended')
     expect(await acceptedBy(laptop.token)).toEqual([])
+
+    await staff.open(`/audit?${new URLSearchParams({ user })}`)
+    for (const name of ['Logged a user out on all other devices', 'Logged a user out everywhere']) await staff.page.getByRole('rowheader', { name }).waitFor()
     await staff.leave(/status of 404/)
   })
 

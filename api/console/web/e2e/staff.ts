@@ -76,6 +76,12 @@ export class Staff {
     return readFileSync(await file.path(), 'utf8').trim().split('\r\n')
   }
 
+  /** Presses "CSV", and returns the name of the file, without its date. */
+  async exportedName(): Promise<string> {
+    const [file] = await Promise.all([this.page.waitForEvent('download'), this.press('CSV')])
+    return file.suggestedFilename().replace(/-\d{4}-\d\d-\d\d\.csv$/, '')
+  }
+
   /** Waits for the message about the result of an action. */
   async told(text: string | RegExp): Promise<void> {
     await this.page.getByRole('status').getByText(text).first().waitFor()

@@ -26,6 +26,11 @@ test.each([
   expect(matches(entry('1', { details: { reason } }), reason)).toBe(true)
 })
 
+test('the filter finds the words that only the table adds', () => {
+  expect(matches(entry('1', { failure: 'forbidden' }), 'ops operator failed: forbidden')).toBe(true)
+  expect(matches(entry('1'), 'failed')).toBe(false)
+})
+
 test.each([['ops n2', true], ['DRAINED', true], ['force', true], ['node.drain', true], ['ops n3', false], ['n', false], ['192.0.2', false], ['drain 192.0.2.1,', true], ['force: true', true], ['force: ops', false], ['\u00d3ps\u00a0n\u200b2', true]])('the filter %j', (filter, found) => {
   expect(matches(entry('1'), filter)).toBe(found)
 })

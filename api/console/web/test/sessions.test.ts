@@ -70,8 +70,11 @@ describe('the history', () => {
     [event(1, 'rotated', { reason: 'step_up' }), 'Logged in again in the same session'],
     [event(1, 'suspicious', { reason: 'token_reused' }), 'Suspicious: an old token was used'],
     [event(1, 'refused', { reason: 'the login has expired', session_id: '' }), 'Login rejected: the login has expired'],
-    [event(1, 'revoked', { reason: 'everywhere' }), 'Logged out everywhere'],
-    [event(1, 'revoked', { reason: 'everywhere', key: 'alice' }), 'Logged out everywhere with the key “alice”'],
+    [event(1, 'revoked', { reason: 'everywhere' }), 'Logged out everywhere, or on all other devices'],
+    [event(1, 'revoked', { reason: 'everywhere', key: 'alice' }), 'Logged out everywhere, or on all other devices, with the key “alice”'],
+    [event(1, 'revoked', { reason: 'revoke_all', key: 'alice' }), 'An operator logged everyone out, with the key “alice”'],
+    [event(1, 'revoked', { reason: 'revoked', key: 'alice' }), 'Ended with the key “alice”'],
+    [event(1, 'revoked', { reason: 'revoked', key: 'alice', tenant_has_key: false }), 'Logged out on one, several, or all devices with the key “alice”'],
     [event(1, 'revoked', { reason: 'logout', key: 'shop' }), 'Logged out'],
     [event(1, 'revoked', { reason: 'a_later_reason' }), 'Ended: a_later_reason'],
     [event(1, 'a_later_type'), 'a_later_type'],
@@ -84,7 +87,7 @@ describe('the history', () => {
     const suspicious = (number: number, session = id) => event(number, 'suspicious', { session_id: session })
     const lines = toLines([ended(9), ended(8), ended(7), suspicious(5), suspicious(4), suspicious(3, 'another'), event(1, 'created')])
     expect(lines.map(({ text, count, sessions }) => [text, count, sessions.size])).toEqual([
-      ['Logged out everywhere', 3, 3], ['Suspicious', 2, 1], ['Suspicious', 1, 1], ['Logged in', 1, 1],
+      ['Logged out everywhere, or on all other devices', 3, 3], ['Suspicious', 2, 1], ['Suspicious', 1, 1], ['Logged in', 1, 1],
     ])
     expect(lines[1]).toMatchObject({ from: event(4, '').time, to: event(5, '').time })
   })

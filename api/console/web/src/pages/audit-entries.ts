@@ -95,7 +95,8 @@ const actions: Record<string, string> = {
   'console.logout': 'Logged out of the console',
 }
 
-export const describeAction = (action: string): string => actions[action] ?? action
+export const describeAction = ({ action, details }: AuditEntry): string =>
+  action === 'user.logout' && details?.keep_id ? 'Logged a user out on all other devices' : actions[action] ?? action
 
 /** The person or the key that has made a change. Nodes record rejected logins and changes of the keys file, whose author they do not know. */
 export const actorOf = ({ action, actor: { user_id: person, key } }: AuditEntry): string => person ?? key ?? (action.startsWith('key.') ? 'in the keys file' : 'a node')
@@ -144,7 +145,8 @@ export function matches(entry: AuditEntry, filter: string): boolean {
   const { action, target, actor, ip, failure } = entry
   const user = userOf(entry)?.user
   const text = simplify([
-    action, action.replace(/[._]/g, ' '), describeAction(action), target, actorOf(entry), actor.key, ip, failure, describeDetails(entry), user && `user: ${user}`,
+    action, action.replace(/[._]/g, ' '), describeAction(entry), target, actorOf(entry), actor.key, actor.role, ip,
+    failure && `failed: ${failure}`, describeDetails(entry), user && `user: ${user}`,
   ].join(' '))
   return (simplify(filter).match(/\S+: \S+|\S+/g) ?? []).every((word) => text.includes(` ${word} `) || text.includes(` ${word}: `))
 }

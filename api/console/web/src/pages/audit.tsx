@@ -53,6 +53,7 @@ function Entries({ of: trail, person, filter, refresh }: { of: Trail; person?: P
   const gap = trail.more
     ? 'There are too many entries, so the newest are missing. Choose a shorter period.'
     : person?.tenant === '' && trail.entries.some((entry) => !entry.keyed && userOf(entry)?.tenant) && 'The node didn’t say which tenants have keys, so entries with a tenant are missing.'
+  const name = ['holdfast-audit', person?.user, person?.tenant, filter && `matching-${filter}`].filter(Boolean).join('-')
   const warning = gap && <p><Mark level="warn" /> {gap}</p>
   if (entries.length === 0) return <Empty title="No changes found in this period.">{warning}</Empty>
   if (found.length === 0) {
@@ -72,8 +73,8 @@ function Entries({ of: trail, person, filter, refresh }: { of: Trail; person?: P
         </div>
         <div class="actions">
           <Button onClick={refresh}>Refresh</Button>
-          <Button title="As a workbook (.xlsx)" onClick={() => save('xlsx', person, found)}>Export</Button>
-          <Button title="As CSV, for programs" onClick={() => save('csv', person, found)}>CSV</Button>
+          <Button title="As a workbook (.xlsx)" onClick={() => save('xlsx', name, found)}>Export</Button>
+          <Button title="As CSV, for programs" onClick={() => save('csv', name, found)}>CSV</Button>
         </div>
       </div>
       <Table
@@ -109,14 +110,14 @@ function What({ entry }: { entry: AuditEntry }) {
   const details = describeDetails(entry)
   return (
     <>
-      {describeAction(entry.action)}
+      {describeAction(entry)}
       {entry.failure && <span class="audit-failure"> <Mark level="warn" /> failed: {entry.failure}</span>}
       {details && <small class="audit-details">{legible(details)}</small>}
     </>
   )
 }
 
-const save = (format: Format, person: Person | undefined, entries: AuditEntry[]) => saveTable(format, ['holdfast-audit', person?.user, person?.tenant].filter(Boolean).join('-'), [
+const save = (format: Format, name: string, entries: AuditEntry[]) => saveTable(format, name, [
   ['time', 'action', 'target', 'person', 'key', 'role', 'address', 'failure', 'details'],
   ...entries.map((entry) => [entry.time, entry.action, entry.target, entry.actor.user_id, entry.actor.key, entry.actor.role, entry.ip, entry.failure, describeDetails(entry)]),
 ])

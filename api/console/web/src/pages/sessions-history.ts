@@ -1,5 +1,5 @@
 // Events of sessions in words.
-import type { Device, SessionEvent } from './sessions-api'
+import { isMarked, type Device, type SessionEvent } from './sessions-api'
 
 /**
  * One line of a history. Events that follow each other and read the same are one line, if they belong to the same session,
@@ -25,7 +25,7 @@ export interface Line {
 const ends: Record<string, string> = {
   logout: 'Logged out',
   revoked: 'Ended from another device, by a service or by staff',
-  everywhere: 'Logged out everywhere',
+  everywhere: 'Logged out everywhere, or on all other devices', // the event doesn't say whether a session was kept
   revoke_all: 'An operator logged everyone out',
   replaced: 'Replaced by a new login in the same browser',
   refresh_rejected: 'Ended, because the identity provider rejected its refresh token',
@@ -42,7 +42,8 @@ const suspicions: Record<string, string> = {
 }
 
 /** Describes an event. */
-export function describe({ type, reason, act, key, user_id: user }: SessionEvent): Pick<Line, 'text' | 'level'> {
+export function describe(event: SessionEvent): Pick<Line, 'text' | 'level'> {
+  const { type, reason, act, key, user_id: user } = event
   const because = reason ? `: ${reason}` : ''
   switch (type) {
     case 'created':
@@ -53,8 +54,10 @@ export function describe({ type, reason, act, key, user_id: user }: SessionEvent
     case 'rotated':
       return { level: 'info', text: 'Logged in again in the same session' }
     case 'revoked':
+      // With tenant keys, "log out everywhere" ends a person's sessions one by one, with the same reason as a single logout.
+      if (key && reason === 'revoked' && isMarked(event)) return { level: 'end', text: `Logged out on one, several, or all devices with the key “${key}”` }
       if (key && reason === 'revoked') return { level: 'end', text: `Ended with the key “${key}”` }
-      if (key && (reason === 'everywhere' || reason === 'revoke_all')) return { level: 'end', text: `${ends[reason]} with the key “${key}”` }
+      if (key && (reason === 'everywhere' || reason === 'revoke_all')) return { level: 'end', text: `${ends[reason]}, with the key “${key}”` }
       return { level: 'end', text: ends[reason ?? ''] ?? `Ended${because}` }
     case 'evicted':
       return { level: 'end', text: 'Ended, because the user had too many sessions' }

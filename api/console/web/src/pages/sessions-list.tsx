@@ -242,7 +242,7 @@ function Export({ of, selected }: { of: Selection; selected: Session[] }) {
   const [busy, run] = useAction()
   const write = (format: Format) => run(async () => {
     const sessions = selected.length > 0 ? selected : await readAll(of)
-    await save(format, of, sessions)
+    await save(format, exportName(of, selected.length > 0), sessions)
     return `Exported ${plural(sessions.length, 'session')}.`
   })
   return (
@@ -265,7 +265,11 @@ async function readAll(of: Selection): Promise<Session[]> {
   return sessions
 }
 
-const save = (format: Format, { user, tenant }: Selection, sessions: Session[]) => saveTable(format, `sessions-${[user, tenant].filter(Boolean).join('-') || 'newest'}`, [
+/** Says which sessions a file has: "sessions-ada-device-Safari". */
+const exportName = ({ user, tenant, ...filter }: Selection, selected: boolean): string =>
+  `sessions-${[user, tenant, ...Object.entries(filter).flat(), selected && 'selected'].filter(Boolean).join('-') || 'newest'}`
+
+const save = (format: Format, name: string, sessions: Session[]) => saveTable(format, name, [
   ['user', 'tenant', 'device', 'label', 'address', 'address at login', 'logged in', 'last used', 'ends', 'session', 'browser', 'name', 'email'],
   ...sessions.map((session) => {
     const { user_id, tenant_id, device, expires_at, id, name, email } = session
