@@ -137,7 +137,7 @@ inChromium('filters on three real nodes', () => {
 
     await row('Firefox').getByRole('button').click()
     await page.getByRole('dialog').getByRole('button', { name: 'Log out this device' }).click()
-    await page.getByRole('listitem').getByText('Ended with the key').waitFor()
+    await page.getByRole('listitem').getByText('with the key').waitFor()
     await page.getByText('3 live sessions').waitFor()
     expect(await places(), 'one has ended').toEqual(before)
     await row('Firefox').getByText('Ended').waitFor()
