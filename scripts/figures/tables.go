@@ -75,7 +75,13 @@ func pausesOf(fault string) (seconds []float64) {
 func headline() string {
 	rate := func(row string) string { return rounded(median(runs("bench", row, "Holdfast", perSecond))) }
 	redisRate := pageRatios(ourPage("page-express", "write"), "redis", func(p results.Page) float64 { return 1 / pageRate(p) })
-	natsRate := ratios(runs("bench", "create-256", "nats", perSecond), runs("bench", "create-256", "Holdfast", perSecond))
+	toNATS := func(rows ...string) string {
+		var all []float64
+		for _, row := range rows {
+			all = append(all, ratios(runs("bench", row, "Holdfast", perSecond), runs("bench", row, "nats", perSecond))...)
+		}
+		return span(all)
+	}
 	planned := loadOf(plannedRecord)
 	killed, cut := pausesOf("kill-leader"), pausesOf("cut-leader")
 	return strings.Join([]string{
@@ -89,7 +95,9 @@ func headline() string {
 		fmt.Sprintf("- **[Redis is faster](docs/performance.md#what-a-page-costs)**: %.0f to %.0f times, on an Express route that "+
 			"only writes its session. That's one Redis server that saves nothing to disk. "+
 			"With Holdfast, your app needs %s more CPU time per page.", slices.Min(redisRate), slices.Max(redisRate), extraCPU(isOurs)),
-		"- NATS JetStream, another replicated store, accepts " + span(natsRate) + " times as many logins at 256 concurrent requests.",
+		"- Compared with NATS JetStream, another replicated store, Holdfast serves " + toNATS("get-64", "get-256") + " times as many reads, " +
+			toNATS("patch-64") + " times as many updates, and " + toNATS("create-64", "create-256") + " times as many logins. " +
+			"Both are called through their Go libraries.",
 	}, "\n")
 }
 
@@ -149,7 +157,10 @@ func peerFailover() string {
 type line struct{ title, row string }
 
 func throughput() string {
-	rows := []string{"Requests per second | Holdfast | NATS " + versionOf("bench", "nats") + " | Ratio"}
+	rows := []string{"Requests per second | Holdfast | NATS " + versionOf("bench", "nats") + " | Ratio | App's CPU time per call: Holdfast | NATS"}
+	inApp := func(row, store string) string {
+		return fmt.Sprintf(" | %.0f µs", median(runs("bench", row, store, func(c results.Cell) float64 { return c.ClientCPU })))
+	}
 	for _, l := range []line{
 		{"Reads, 64 clients", "get-64"},
 		{"Reads, 256 clients", "get-256"},
@@ -158,7 +169,7 @@ func throughput() string {
 		{"Logins, 64 clients", "create-64"},
 		{"Logins, 256 clients", "create-256"},
 	} {
-		rows = append(rows, l.title+" | "+compared("bench", l.row, "Holdfast", "nats", perSecond, rounded))
+		rows = append(rows, l.title+" | "+compared("bench", l.row, "Holdfast", "nats", perSecond, rounded)+inApp(l.row, "Holdfast")+inApp(l.row, "nats"))
 	}
 	return table(rows)
 }
