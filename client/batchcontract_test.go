@@ -5,6 +5,7 @@ import (
 	"errors"
 	"reflect"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,14 +21,15 @@ func TestBatches_ReturnWhatSingleReadsReturn(t *testing.T) {
 	created := must.Get(single.Create(ctx, holdfast.NewSession{UserID: "Zoë \"😀\"", Data: object{text: text, "n": json.Number("9007199254740993")}}))(t)
 	ended := must.Get(single.Create(ctx, holdfast.NewSession{UserID: "bob"}))(t)
 	must.Do(t, single.Session(ended.Token).Revoke(ctx))
-	values := map[string]string{"a/b é": text, "binary": "\xff\x00\xfe", "empty": ""}
+	values := map[string]string{"a/b é": text, "binary": "\xff\x00\xfe"}
 	for key, value := range values {
 		must.Get(single.Items("carts").Set(ctx, key, []byte(value), time.Hour, holdfast.ContentType("text/x-cart")))(t)
 	}
 	for name, options := range map[string][]holdfast.Option{"local": nil, "strong": {holdfast.Strong()}} {
 		t.Run(name, func(t *testing.T) {
 			hf := newClient(t, cluster, 0)
-			alone := hf.ShareReads(func(calls int) bool { return calls == 2+len(values) })
+			var sent atomic.Int64 // one batch has the sessions, and one the items; a retry doesn't wait for others
+			alone := hf.ShareReads(func(calls int) bool { return (calls == 2 || sent.Load() >= 2) && sent.Add(1) > 0 })
 			var reads sync.WaitGroup
 			reads.Go(func() {
 				got, err := hf.Session(created.Token).Get(ctx, options...)

@@ -24,8 +24,10 @@ const (
 	maxCallBytes  = 900
 	// largeBody is the size of a response from which escaping it in a batch costs more than a request of its own.
 	largeBody = 8 << 10
-	// restTime is how long a node gets only single requests after it, or a proxy, has rejected a batch.
-	restTime = time.Minute
+	// Reads go alone for longRest after their batch has failed, because a proxy may treat that route differently. They do so for
+	// shortRest after a sign that batches don't pay: a large response, or a batch in which most reads had to be repeated.
+	longRest  = time.Minute
+	shortRest = time.Second
 )
 
 // batches lets the reads of a busy process share requests to /api/batch/. A read never waits for another request, and only joins
@@ -36,17 +38,17 @@ type batches struct {
 	gather        func()      // lets the goroutines that are ready to run join a batch
 
 	running atomic.Int64
-	large   atomic.Bool // the latest response was too large for a batch
 
-	mu       sync.Mutex
-	open     map[batchGroup]*batch
-	rejected map[*node]time.Time
+	mu      sync.Mutex
+	open    map[batchGroup]*batch
+	resting map[batchGroup]time.Time // until when
 }
 
-// batchGroup identifies the reads that may share a request. Local reads must not wait for strong ones.
+// batchGroup identifies the reads that may share a request. Local reads must not wait for strong ones, nor sessions for
+// items, which can be much larger.
 type batchGroup struct {
-	node   *node
-	strong bool
+	node          *node
+	strong, items bool
 }
 
 type batch struct {
@@ -73,7 +75,7 @@ type batchResult struct {
 func newBatches(exchange func(context.Context, *node, *request) (*answer, error), key string) *batches {
 	return &batches{
 		exchange: exchange, authorization: secret.Hide("Bearer " + key), gather: runtime.Gosched,
-		open: map[batchGroup]*batch{}, rejected: map[*node]time.Time{},
+		open: map[batchGroup]*batch{}, resting: map[batchGroup]time.Time{},
 	}
 }
 
@@ -83,26 +85,35 @@ func (b *batches) send(ctx context.Context, node *node, r *request) (a *answer, 
 		return b.exchange(ctx, node, r)
 	}
 	defer b.running.Add(-1)
-	if b.running.Add(1) >= busyReads && !b.large.Load() {
-		a, err = b.share(ctx, node, r)
+	group := batchGroup{node, r.header.Get("Holdfast-Consistency") != "", r.path != currentPath}
+	if b.running.Add(1) >= busyReads {
+		a, err = b.share(ctx, group, r)
 	}
 	if a == nil && err == nil {
 		a, err = b.exchange(ctx, node, r)
 	}
-	if err == nil {
-		b.large.Store(len(a.body) > largeBody)
+	if err == nil && len(a.body) > largeBody {
+		b.rest(group, shortRest)
 	}
 	return a, err
 }
 
+// rest makes a group's reads go alone for at least this long.
+func (b *batches) rest(group batchGroup, length time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if until := time.Now().Add(length); until.After(b.resting[group]) {
+		b.resting[group] = until
+	}
+}
+
 // share returns a read's result from a batch, or nothing if the read must go alone.
-func (b *batches) share(ctx context.Context, node *node, r *request) (*answer, error) {
+func (b *batches) share(ctx context.Context, group batchGroup, r *request) (*answer, error) {
 	var buffer [maxCallBytes]byte
 	call := b.appendCall(buffer[:0], r)
 	if call == nil {
 		return nil, nil
 	}
-	group := batchGroup{node, r.header.Get("Holdfast-Consistency") != ""}
 	joined, position := b.join(group, call)
 	if joined == nil {
 		return nil, nil
@@ -123,7 +134,7 @@ func (b *batches) share(ctx context.Context, node *node, r *request) (*answer, e
 		joined.cancel(ctx.Err())
 		<-joined.done // by then, the idle connections to a dead machine are closed
 	}
-	return nil, explain(ctx, node, ctx.Err())
+	return nil, explain(ctx, group.node, ctx.Err())
 }
 
 // appendCall appends a read as JSON. It returns nil if the read needs a request of its own.
@@ -153,11 +164,11 @@ func plain(text string) bool {
 	return !strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r > '~' || r == '"' || r == '\\' })
 }
 
-// join adds a call to the group's open batch, or to a new one, and returns its position. The batch is nil if the node rests.
+// join adds a call to the group's open batch, or to a new one, and returns its position. The batch is nil if the group rests.
 func (b *batches) join(group batchGroup, call []byte) (*batch, int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if at, rejected := b.rejected[group.node]; rejected && time.Since(at) < restTime {
+	if time.Until(b.resting[group]) > 0 {
 		return nil, 0
 	}
 	joined := b.open[group]
@@ -192,25 +203,35 @@ func (b *batches) post(group batchGroup, sent *batch) {
 	}
 	body := append(sent.body[:len(sent.body)-1], "]}"...)
 	a, err := b.exchange(sent.ctx, group.node, &request{method: http.MethodPost, path: "/api/batch/", header: header, body: body})
-	if err != nil || passing(a.status) {
-		sent.failure, sent.err = a, err
-		return
-	}
 	response := struct {
 		Results []batchResult `json:"results"`
 	}{make([]batchResult, 0, sent.calls)}
-	if a.status == http.StatusOK && fastjson.Unmarshal(a.body, &response) == nil && len(response.Results) == sent.calls {
+	if err != nil || passing(a.status) {
+		sent.failure, sent.err = a, err
+	} else if a.status == http.StatusOK && fastjson.Unmarshal(a.body, &response) == nil && len(response.Results) == sent.calls {
 		sent.results = response.Results
-		return
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.rejected[group.node] = time.Now()
+	repeated := 0
+	for i := range sent.results {
+		if sent.results[i].belongsAlone() {
+			repeated++
+		}
+	}
+	if sent.results == nil {
+		b.rest(group, longRest)
+	} else if repeated > sent.calls/2 {
+		b.rest(group, shortRest)
+	}
 }
 
-// answer returns the result of one call, or nothing if the call must go alone. A node asks for that if the read has to wait.
+// belongsAlone reports whether the read would have delayed its batch, or whether other results may have left no room for it.
+func (r *batchResult) belongsAlone() bool {
+	return r.Status == http.StatusTooEarly || r.Status == http.StatusServiceUnavailable && strings.Contains(r.Text, `"code":"overloaded"`)
+}
+
+// answer returns the result of one call, or nothing if the call must go alone.
 func (b *batch) answer(position int) (*answer, error) {
-	if b.results == nil || b.results[position].Status == http.StatusTooEarly {
+	if b.results == nil || b.results[position].belongsAlone() {
 		return b.failure, b.err
 	}
 	result := &b.results[position]

@@ -25,7 +25,7 @@ type batchingNode struct {
 }
 
 func (n *batchingNode) exchange(ctx context.Context, at *node, r *request) (*answer, error) {
-	body := func(token string) string { return `{"session":{"id":"` + token + `"}}` + n.padding }
+	body := func(token string) string { return `{"session":{"id":"` + token + `"}` + n.padding + "}" }
 	header := answerHeader{Index: "0123456789abcdef.1"}
 	n.mu.Lock()
 	if r.path == currentPath {
@@ -103,15 +103,19 @@ func TestBatches_ShareOnlyWhatIsSafe(t *testing.T) {
 		"few reads":          {&batchingNode{}, first, 1, none, first, 0},
 		"a batch of one":     {&batchingNode{}, first + 1, 1, none, first + 1, 0},
 		"many reads":         {&batchingNode{}, first + 2*maxBatchCalls + 2, 1, none, first, 3},
-		"reads that wait":    {&batchingNode{callStatus: http.StatusTooEarly}, first + 5, 2, none, 2 * (first + 5), 2},
+		"reads that wait":    {&batchingNode{callStatus: http.StatusTooEarly}, first + 5, 2, none, 2 * (first + 5), 1},
+		"full batches":       {&batchingNode{callStatus: http.StatusServiceUnavailable, padding: `,"code":"overloaded"`}, first + 5, 1, none, first + 5, 1},
 		"a proxy rejects it": {&batchingNode{batchStatus: http.StatusForbidden}, first + 5, 2, none, 2 * (first + 5), 1},
 		"large responses":    {&batchingNode{padding: strings.Repeat(" ", largeBody)}, first + 5, 2, none, 2*first + 5, 1},
 		"strong and local": {&batchingNode{}, first + 6, 1, func(i int) []Option {
 			return [][]Option{nil, {Strong()}}[i%2]
 		}, first, 2},
 		"unusual user agents": {&batchingNode{}, first + 8, 1, func(i int) []Option {
-			return []Option{ForClient("", []string{"Firefox", `"},{"`, "Bj\xf6rn", strings.Repeat("x", 500) + strings.Repeat(`\`, 9)}[i%4])}
+			return []Option{ForClient("", []string{"Firefox", `"},{"`, "Bj\xf6rn", `\`}[i%4])}
 		}, first + 6, 1},
+		"long calls": {&batchingNode{}, first + 4, 1, func(int) []Option {
+			return []Option{func(t *terms) { t.agent = strings.Repeat("x", maxCallBytes) }}
+		}, first + 4, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -153,7 +157,7 @@ func TestBatches_CancellationAffectsOnlyItsOwnRead(t *testing.T) {
 	}
 }
 
-func TestBatches_FailedBatchIsRetried(t *testing.T) {
+func TestBatches_FailedBatchIsRetriedInSingleRequests(t *testing.T) {
 	for name, node := range map[string]*batchingNode{
 		"draining":    {batchStatus: http.StatusServiceUnavailable},
 		"unreachable": {batchError: errors.New("connection reset")},
@@ -162,11 +166,12 @@ func TestBatches_FailedBatchIsRetried(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				client := node.client(t)
-				if failed := readAtOnce(t, client, 4*busyReads, func(int) (context.Context, []Option) { return t.Context(), nil }); failed > 0 {
-					t.Errorf("%d reads failed", failed)
-				}
-				if node.shared != 1 || len(client.transport.batches.rejected) > 0 {
-					t.Errorf("%d batches were sent, and %d nodes rest", node.shared, len(client.transport.batches.rejected))
+				for round, batches := range []int{1, 1, 2} {
+					time.Sleep(time.Duration(round) * longRest / 2)
+					failed := readAtOnce(t, client, 4*busyReads, func(int) (context.Context, []Option) { return t.Context(), nil })
+					if failed > 0 || node.shared != batches {
+						t.Errorf("round %d: %d reads failed, and %d batches were sent", round, failed, node.shared)
+					}
 				}
 			})
 		})

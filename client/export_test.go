@@ -23,16 +23,17 @@ func (c *Client) DialWith(dial func(ctx context.Context, network, address string
 	c.own.DialContext = dial
 }
 
-// ShareReads makes each read join a batch, which leaves once isFull accepts the number of its calls. The result counts the
+// ShareReads makes each read join a batch, which leaves once isFull accepts the size of the smallest one. The result counts the
 // requests for single reads.
 func (c *Client) ShareReads(isFull func(calls int) bool) (alone *atomic.Int64) {
 	b, alone := c.transport.batches, new(atomic.Int64)
 	b.running.Add(busyReads)
 	b.gather = func() {
-		for joined := 0; !isFull(joined); runtime.Gosched() {
+		for smallest := 0; !isFull(smallest); runtime.Gosched() {
 			b.mu.Lock()
+			smallest = maxBatchCalls
 			for _, open := range b.open {
-				joined = open.calls
+				smallest = min(smallest, open.calls)
 			}
 			b.mu.Unlock()
 		}

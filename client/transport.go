@@ -107,7 +107,6 @@ func (t *transport) call(caller context.Context, r *request) (*answer, error) {
 			shouldLeave = func() bool { return t.nodes.isSilent(node, t.ready) }
 		}
 		a, err := t.attempt(caller, node, r, min(timeout, time.Until(deadline)), shouldLeave)
-		r.batchable = false // in case that only batches fail
 		if quick {
 			t.nodes.timed(node, kind, began, err == nil && a.status < http.StatusBadRequest)
 		}
