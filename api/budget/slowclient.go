@@ -11,6 +11,8 @@ const (
 	checkInterval = 100 * time.Millisecond
 	// minRate is the speed, in bytes per second, below which a client counts as stalled.
 	minRate = 16 << 10
+	// overflowTimeout is how long a client may stall in the overflow pool. Otherwise idle connections could fill it for good.
+	overflowTimeout = 10 * time.Second
 	// pieceBytes is how much Write sends at once. A larger piece would hide the client's progress for longer.
 	pieceBytes = 64 << 10
 )
@@ -25,9 +27,10 @@ type clientTime struct {
 type Timer func() (stop func(bytes int))
 
 // TimeClient works like a Timer. If other requests need the place during the wait, the share moves to the overflow pool. If that
-// is full and the client has stalled, TimeClient calls abort, which must interrupt the wait. It never does that after stop has returned.
+// is full and the client has stalled, or if it stalls in the pool, TimeClient calls abort, which must interrupt the wait. It never
+// does that after stop has returned.
 func (s *Share) TimeClient(abort func()) (stop func(bytes int)) {
-	if !s.Held() || s.overflowing {
+	if !s.Held() {
 		return func(int) {}
 	}
 	var mu sync.Mutex
@@ -38,16 +41,12 @@ func (s *Share) TimeClient(abort func()) (stop func(bytes int)) {
 	timer = time.AfterFunc(checkInterval-s.client.total%checkInterval, func() {
 		mu.Lock()
 		defer mu.Unlock()
-		needed := timer != nil && s.place.waiting.Load() > 0
 		switch {
 		case timer == nil:
-		case needed && s.place.overflow.TryAcquire(int64(s.bytes)):
-			s.overflowing = true
-			<-s.place.taken
-		case needed && s.client.stalled+time.Since(began) >= s.place.stallTimeout:
-			abort()
-		default:
+		case s.keepsWaiting(s.client.stalled + time.Since(began)):
 			timer.Reset(checkInterval)
+		default:
+			abort()
 		}
 	})
 	return func(bytes int) {
@@ -59,6 +58,21 @@ func (s *Share) TimeClient(abort func()) (stop func(bytes int)) {
 		s.client.total += waited
 		s.client.stalled = max(0, s.client.stalled+waited-time.Duration(bytes)*time.Second/minRate)
 	}
+}
+
+// keepsWaiting reports whether the request may still wait for its client. It hands its place on if another request needs it.
+func (s *Share) keepsWaiting(stalled time.Duration) bool {
+	switch {
+	case s.overflowing:
+		return stalled < overflowTimeout
+	case s.place.waiting.Load() == 0:
+		return true
+	case s.place.overflow.TryAcquire(int64(s.bytes)):
+		s.overflowing = true
+		<-s.place.taken
+		return true
+	}
+	return stalled < s.place.stallTimeout
 }
 
 // Write sends a response in pieces, and times the client for each piece.

@@ -32,7 +32,7 @@ func TestTimeClient_AbortsOnlyStalledClientsThatAreInTheWay(t *testing.T) {
 		handedOn         bool
 	}{
 		"stalled, and nobody waits":   {poolFull: true, pause: time.Minute},
-		"stalled, with room":          {needed: true, pause: time.Minute, handedOn: true},
+		"stalled, with room":          {needed: true, pause: time.Minute, handedOn: true, aborted: overflowTimeout},
 		"slow, with room":             {needed: true, bytes: 1 << 10, pause: 30 * ms, handedOn: true},
 		"slow, and nobody waits":      {bytes: 1 << 10, pause: 30 * ms},
 		"slow, without room":          {poolFull: true, needed: true, bytes: 1 << 10, pause: 30 * ms},

@@ -165,7 +165,7 @@ func TestMemory_SlowClientsLoseTheirPlacesOnlyToOthers(t *testing.T) {
 					}
 					go func() { _, _ = io.WriteString(slow.Conn, c.stalled) }()
 				}
-				time.Sleep(20*time.Second + time.Millisecond) // nobody needs their places yet
+				time.Sleep(5*time.Second + time.Millisecond) // nobody needs their places yet
 				began := time.Now()
 				if got := p.dial(t).do(c.command...); strings.Contains(got, "error") || time.Since(began) != 99*time.Millisecond {
 					t.Errorf("got %.100s after %v", got, time.Since(began))
