@@ -122,6 +122,9 @@ func (s *Server) routes() *http.ServeMux {
 
 // ServeHTTP serves one request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if len(r.TransferEncoding) > 0 { // httpconn can't find the next request's head
+		w.Header().Set("Connection", "close")
+	}
 	setSecurityHeaders(w.Header())
 	if err := s.origins.Check(r); err != nil || isForeignRead(r) {
 		problem(w, http.StatusForbidden, session.ErrCrossOrigin.With(

@@ -1,7 +1,9 @@
 package console
 
 import (
+	"crypto/rand"
 	"crypto/tls"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -30,6 +32,10 @@ func TestServe_LimitsHeaders(t *testing.T) {
 			if response.Body.Close(); response.StatusCode != want {
 				t.Errorf("%s with %d headers: got %s", scheme, headers, response.Status)
 			}
+		}
+		chunked := must.Get(trusted.Client().Post(scheme+"://"+ln.Addr().String()+"/login", "text/plain", io.LimitReader(rand.Reader, 1)))(t)
+		if chunked.Body.Close(); !chunked.Close {
+			t.Errorf("%s: the connection stays open after a chunked request, although nothing checks its next heads", scheme)
 		}
 		must.Do(t, n.Shutdown(t.Context()))
 		must.Do(t, <-served)
