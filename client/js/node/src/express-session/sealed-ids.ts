@@ -40,7 +40,9 @@ export class SealedIds {
       try {
         const cipher = createDecipheriv("aes-256-gcm", keyOf(secret, name), nonce);
         cipher.setAuthTag(bytes.subarray(-tagBytes));
-        return cipher.update(bytes.subarray(0, -tagBytes), undefined, "utf8") + cipher.final("utf8");
+        const id = cipher.update(bytes.subarray(0, -tagBytes));
+        cipher.final(); // checks the tag
+        return id.toString();
       } catch {
         // Try the next secret.
       }
