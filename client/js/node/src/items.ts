@@ -42,7 +42,7 @@ export function itemsOf(scope: Scope, namespace: string): StoreItems {
   return {
     async get(key, options: StoreReading = {}) {
       const headers = options.visitor && { "Holdfast-Touch": "yes", ...clientHeaders(options.visitor) };
-      const answer = await orNull(scope.read(at(key), options, headers), "not_found");
+      const answer = await scope.find(at(key), options, headers);
       return answer && Object.assign(value(answer, options.textOnly), version(answer), { ttl: Number(answer.headers.get("holdfast-ttl")) });
     },
     async set(key, value, options) {

@@ -65,6 +65,11 @@ export class Answer {
     return (this.status >= 502 && this.status <= 504) || (this.status >= 520 && this.status <= 524);
   }
 
+  /** Reports whether a node says that there's no such thing. A 404 from another server doesn't count. */
+  get isNotFound(): boolean {
+    return this.status === 404 && this.#problem().code === "not_found";
+  }
+
   /** Converts an unsuccessful response into an error. */
   error(): HoldfastError {
     const problem = this.#problem();
