@@ -43,7 +43,7 @@ export function compare(sid: string, { ours, theirs, mark }: Copies): Verdict {
   const [ourHashes, theirHashes] = [hashesOf(sid, ours), hashesOf(sid, theirs)];
   const base = marked ?? (mark === copying ? ourHashes : theirHashes);
   const session = ours && theirs ? merge(sid, base, ours, theirs) : (ours ?? theirs)!;
-  const hashes = hashesOf(sid, session);
+  const hashes = ours && theirs ? hashesOf(sid, session) : ours ? ourHashes : theirHashes;
   const writes = {
     ours: mark === copying || !same(ourHashes, hashes),
     theirs: !same(theirHashes, hashes),

@@ -4,7 +4,7 @@ import type { SessionData } from "express-session";
 import { profileOf } from "../stores/profile.js";
 import { type Name, nameOf } from "../stores/texts.js";
 import { reasonToSkip } from "./calls.js";
-import { type Comparison, inBatches, type Move, type MoveCore, undecryptable } from "./move.js";
+import { type Comparison, inBatches, type Move, type MoveCore, type SettleOptions, undecryptable } from "./move.js";
 import { probePrefix } from "./old-store.js";
 import { defaultTtl } from "./settings.js";
 
@@ -66,8 +66,9 @@ export async function sync(
   if (!allowMassLogout) {
     checkLogouts(census, census.ending);
   }
+  const began = unsettled.length > 0 ? await move.beginning() : undefined;
   await inBatches(unsettled, skipFailures(async (sid) => {
-    if (await settleWithProfile(core, move, sid)) {
+    if (await move.settle(sid, { began, needsRepair: true, profile: await findProfile(core, move, sid) })) {
       synced++;
     }
   }));
@@ -167,12 +168,12 @@ function checkTtl(oldTtl: MoveCore["options"]["ttl"], isUsed: boolean): void {
 }
 
 /** Looks up the profile before the session is locked, so that a slow lookup holds up no request. */
-async function settleWithProfile({ options, settings }: MoveCore, move: Move, sid: string): Promise<SessionData | null> {
+async function findProfile({ options, settings }: MoveCore, move: Move, sid: string): Promise<SettleOptions["profile"]> {
   const theirs = options.linkSessions && options.profile ? await move.old.get(sid) : null;
   const owner = theirs ? settings.owner(theirs) : undefined;
   if (owner === undefined) {
-    return move.settle(sid);
+    return undefined;
   }
   const profile = await profileOf(options.profile, theirs!, { timeout: profileTimeout });
-  return move.settle(sid, { profile: { owner, get: async () => profile } });
+  return { owner, get: async () => profile };
 }

@@ -132,6 +132,14 @@ test.each([false, true])("an outage of the old store is an error, and no logout 
   expect(await store.get("id")).toMatchObject({ user: "ada" });
 });
 
+test.each(["get", "sync"])("%s keeps an unseen session that the old store hides during its repair", async (method) => {
+  old.put("id", { user: "ada" });
+  const get = old.get.bind(old);
+  old.get = (sid, done) => (sent.some((request) => request.startsWith("PUT")) ? done() : get(sid, done));
+  await (method === "get" ? open().get("id") : open().sync(["id"]));
+  expect(old.liveIds()).toEqual(["id"]);
+});
+
 test("a store that hides the errors of its writes too causes no logout", async () => {
   const store = open();
   old.put("id", { user: "ada" });
