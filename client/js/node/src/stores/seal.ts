@@ -1,5 +1,4 @@
 import { nodeCrypto } from "../builtins.js";
-import { Recent } from "../recent.js";
 
 const nonceBytes = 12;
 const tagBytes = 16;
@@ -42,14 +41,14 @@ export class Seal {
 
 /** Encrypts or decrypts with the key for a name. WebCrypto is only the fallback, because each of its calls goes through a thread. */
 async function aes(action: "encrypt" | "decrypt", secret: string, name: string, iv: Bytes, data: Bytes): Promise<Uint8Array> {
-  const purpose = `holdfast store ${name}`;
+  const info = utf8(`holdfast store ${name}`);
+  const salt = new Uint8Array();
   if (!nodeCrypto) {
-    const [info, salt] = [utf8(purpose), new Uint8Array()];
     const material = await crypto.subtle.importKey("raw", utf8(secret), "HKDF", false, ["deriveKey"]);
     const key = await crypto.subtle.deriveKey({ name: "HKDF", hash: "SHA-256", salt, info }, material, { name: "AES-GCM", length: 256 }, false, [action]);
     return new Uint8Array(await crypto.subtle[action]({ name: "AES-GCM", iv }, key, data));
   }
-  const key = hkdf(nodeCrypto, secret, purpose);
+  const key = new Uint8Array(nodeCrypto.hkdfSync("sha256", secret, salt, info, 32));
   if (action === "encrypt") {
     const cipher = nodeCrypto.createCipheriv("aes-256-gcm", key, iv);
     return Buffer.concat([cipher.update(data), cipher.final(), cipher.getAuthTag()]);
@@ -57,17 +56,6 @@ async function aes(action: "encrypt" | "decrypt", secret: string, name: string, 
   const cipher = nodeCrypto.createDecipheriv("aes-256-gcm", key, iv, { authTagLength: tagBytes });
   cipher.setAuthTag(data.subarray(-tagBytes));
   return Buffer.concat([cipher.update(data.subarray(0, -tagBytes)), cipher.final()]);
-}
-
-/** The secrets after the first step of HKDF, which is the same for all names. */
-const extracted = new Recent<Uint8Array>(100);
-
-/** HKDF-SHA256 (RFC 5869) without a salt, for a key of one block. `hkdfSync` takes several times as long. */
-function hkdf({ createHmac }: NonNullable<typeof nodeCrypto>, secret: string, info: string): Uint8Array {
-  if (!extracted.has(secret)) {
-    extracted.set(secret, createHmac("sha256", new Uint8Array(32)).update(secret).digest());
-  }
-  return createHmac("sha256", extracted.get(secret)!).update(`${info}\x01`).digest();
 }
 
 export const utf8 = (text: string): Bytes => new TextEncoder().encode(text);
