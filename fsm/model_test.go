@@ -244,8 +244,7 @@ func (r *trial) actions() map[string]func(*rapid.T) {
 		"flush":   func(t *rapid.T) { r.any(t).Flush() },
 		"restart": func(t *rapid.T) { r.any(t).Restart() },
 		"replace the follower by an archive": func(t *rapid.T) {
-			archive := r.log.Members[0].Exported()
-			must.Do(t, r.log.Members[1].Machine.Import(bytes.NewReader(archive)))
+			r.log.Set(func() { must.Do(t, r.log.Members[1].Machine.Import(bytes.NewReader(r.log.Members[0].Exported()))) })
 		},
 		"save an archive":                  func(t *rapid.T) { r.savedIs(t) },
 		"a third machine takes an archive": func(t *rapid.T) { r.third(t) },
@@ -289,10 +288,13 @@ func (r *trial) third(t *rapid.T) {
 	defer table.Close()
 	machine := must.Get(machine.Open(table))(t)
 	from := r.any(t)
+	r.log.Mu.Lock() // the members propose ticks and touches in the background
+	defer r.log.Mu.Unlock()
 	must.Do(t, machine.Import(bytes.NewReader(from.Exported())))
 	CheckMachine(t, machine)
-	if i, h := machine.Hash(); func() bool { i1, h1 := from.Machine.Hash(); return i != i1 || h != h1 }() {
-		t.Fatalf("the third machine has hash %x at %d", h, i)
+	wantIndex, wantHash := from.Machine.Hash()
+	if index, hash := machine.Hash(); index != wantIndex || hash != wantHash {
+		t.Fatalf("the third machine has hash %x at %d, want %x at %d", hash, index, wantHash, wantIndex)
 	}
 }
 
