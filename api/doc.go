@@ -7,7 +7,7 @@
 // here, and the others are in the packages forward, items, and operator.
 //
 // The package doesn't know which node is the leader or how a session is stored. Package session decides what a caller may touch:
-// handlers ask it for reads, and package fsm asks it when it applies a command.
+// handlers ask it for reads, and package service asks it when it applies a command.
 //
 // # Invariants
 //

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
-	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	. "github.com/holdfastdb/holdfast/service/servicetest"
 	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/storage"
 )

@@ -13,10 +13,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/service"
+	. "github.com/holdfastdb/holdfast/service/servicetest"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -242,7 +242,7 @@ func (l *life) run(verb string) (string, error) {
 		return l.impersonate()
 	case "seen":
 		_, err := l.member.Get(l.ctx, l.token(), session.Client{IP: l.named["ip"], UserAgent: l.named["ua"]}, true, session.Consistency{})
-		Pass(2 * fsm.TouchSendInterval)
+		Pass(2 * service.TouchSendInterval)
 		return "", err
 	case "provider":
 		r := session.RevokeLogin{Issuer: "iss", SID: l.named["sid"], Subject: l.named["sub"], UserID: l.named["user"]}

@@ -6,7 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
+	. "github.com/holdfastdb/holdfast/service/servicetest"
 	"github.com/holdfastdb/holdfast/session"
 )
 

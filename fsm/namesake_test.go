@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	. "github.com/holdfastdb/holdfast/service/servicetest"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -65,7 +65,7 @@ func TestRevokeUser_EndsLoginBetweenItsCommands(t *testing.T) {
 	must.Get(p.Revoke(t.Context(), session.Revoke{Actor: Holder(p.branch)}))(t)
 	var late session.Token
 	commands := 0
-	p.ReopenOn(delayedLog{p.Member, func() {
+	p.ReopenOn(DelayedLog{Member: p.Member, Delay: func() {
 		if commands++; commands == 1 {
 			late = must.Get(p.logIn(t))(t).Token
 		}

@@ -11,20 +11,17 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
-	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	. "github.com/holdfastdb/holdfast/service/servicetest"
 	"github.com/holdfastdb/holdfast/session"
 )
-
-// many is a number of sessions that one log entry cannot rewrite.
-const many = DirectSessions + 44
 
 // newCrowd returns a log with two members, and the sessions of the user ada. One entry
 // cannot rewrite so many sessions.
 func newCrowd(t *testing.T, configure ...func(*Config)) (l *Log, sessions []session.Created) {
 	t.Helper()
 	l = NewLog(t, 2, configure...).Deferring(DirectSessions)
-	for range many {
+	for range Many {
 		sessions = append(sessions, l.Members[0].Login("ada", `{"n":1}`))
 		l.Advance(time.Millisecond)
 	}
@@ -37,8 +34,8 @@ func TestRevokeUser_EndsManySessionsBeforeSweep(t *testing.T) {
 	bob := m.Login("bob", `{}`)
 	own := sessions[7].Token
 	out, err := other.RevokeUser(t.Context(), session.RevokeUser{Actor: Holder(own), KeepCurrent: true})
-	if err != nil || out.Count != many-1 {
-		t.Fatalf("%d sessions ended (%v), want %d", out.Count, err, many-1)
+	if err != nil || out.Count != Many-1 {
+		t.Fatalf("%d sessions ended (%v), want %d", out.Count, err, Many-1)
 	}
 	if !m.Pending().Any() {
 		t.Fatal("all were removed in one entry")
@@ -62,7 +59,7 @@ func TestRevokeUser_EndsManySessionsBeforeSweep(t *testing.T) {
 	before := len(m.AllEvents())
 	must.Get(m.Sweep(t.Context()))(t)
 	told := m.Happened(before)
-	if len(told) != many-1 || slices.ContainsFunc(told, func(s string) bool { return s != "revoked everywhere" }) {
+	if len(told) != Many-1 || slices.ContainsFunc(told, func(s string) bool { return s != "revoked everywhere" }) {
 		t.Errorf("%d events, such as %q", len(told), told[0])
 	}
 	if m.Pending().Any() {
@@ -79,8 +76,8 @@ func TestPatchUser_IsAtomicForManySessions(t *testing.T) {
 		return m.PatchUser(context.Background(), session.PatchUser{Actor: Service(), UserID: "ada", Patch: []byte(text)})
 	}
 	out, err := patch(`{"plan":"pro"}`)
-	if err != nil || out.Count != many {
-		t.Fatalf("%d sessions were patched (%v), want %d", out.Count, err, many)
+	if err != nil || out.Count != Many {
+		t.Fatalf("%d sessions were patched (%v), want %d", out.Count, err, Many)
 	}
 	page, err := m.List(t.Context(), session.List{UserID: "ada", Limit: session.MaxListLimit})
 	if err != nil || len(page.Sessions) != session.MaxListLimit {
@@ -168,7 +165,7 @@ func TestPatchUser_LargeWriteCancelsReservation(t *testing.T) {
 }
 
 func TestSessionLimit_EvictsLeastActiveOfMany(t *testing.T) {
-	l, sessions := newCrowd(t, func(c *Config) { c.Policy.MaxPerUser = many })
+	l, sessions := newCrowd(t, func(c *Config) { c.Policy.MaxPerUser = Many })
 	m := l.Members[0]
 	// At the first login, the node evicts one session and chooses the next ones to evict.
 	// If those become active again, later logins must not evict them.
@@ -193,13 +190,13 @@ func TestSessionLimit_EvictsLeastActiveOfMany(t *testing.T) {
 		m.MustLive(s.Token)
 	}
 	out, err := m.RevokeUser(t.Context(), session.RevokeUser{Actor: Service(), UserID: "ada"})
-	if err != nil || out.Count != many {
-		t.Errorf("ada had %d sessions (%v), the limit is %d", out.Count, err, many)
+	if err != nil || out.Count != Many {
+		t.Errorf("ada had %d sessions (%v), the limit is %d", out.Count, err, Many)
 	}
 }
 
 func TestSessionLimit_RejectsLoginWithManySessions(t *testing.T) {
-	l, _ := newCrowd(t, func(c *Config) { c.Policy.MaxPerUser, c.Policy.RejectOverLimit = many, true })
+	l, _ := newCrowd(t, func(c *Config) { c.Policy.MaxPerUser, c.Policy.RejectOverLimit = Many, true })
 	m := l.Members[0]
 	_, err := m.Create(t.Context(), session.Create{Actor: Service(), UserID: "ada"})
 	WantCode(t, err, session.CodeSessionLimit)
@@ -357,8 +354,8 @@ func TestSessionLimit_IgnoresUnsweptEndedSessions(t *testing.T) {
 		reject bool
 		end    func(*Log) error
 	}{
-		{"by their provider, logins at the limit evict", false, endedByProvider},
-		{"by their provider, logins at the limit are rejected", true, endedByProvider},
+		{"by their provider, logins at the limit evict", false, EndedByProvider},
+		{"by their provider, logins at the limit are rejected", true, EndedByProvider},
 		{"by time, behind many others, logins at the limit evict", false, endedByTime},
 		{"by time, behind many others, logins at the limit are rejected", true, endedByTime},
 	} {
@@ -396,11 +393,6 @@ func TestSessionLimit_IgnoresUnsweptEndedSessions(t *testing.T) {
 			}
 		})
 	}
-}
-
-func endedByProvider(l *Log) error {
-	_, err := l.Members[0].RevokeLogin(context.Background(), session.RevokeLogin{Issuer: "iss", Subject: "ada"})
-	return err
 }
 
 func endedByTime(l *Log) error {

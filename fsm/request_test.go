@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
-	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	. "github.com/holdfastdb/holdfast/service/servicetest"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -143,7 +143,7 @@ func TestRequestID_SequenceBelowLowestPanics(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := NewLog(t, 1)
-			mustPanic(t, "below its own lowest", func() {
+			MustPanic(t, "below its own lowest", func() {
 				l.Members[0].Machine.Apply(3, 1, int64(Midnight), [][]byte{format.EncodeCommand(format.Envelope{Type: format.CmdRefresh, Request: &r}, nil)}, true)
 			})
 		})

@@ -4,8 +4,8 @@ import (
 	"sync"
 	"testing"
 
-	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	. "github.com/holdfastdb/holdfast/service/servicetest"
 	"github.com/holdfastdb/holdfast/session"
 )
 

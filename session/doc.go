@@ -1,6 +1,6 @@
 // Package session is the domain of Holdfast: sessions, their tokens, items and
 // events, with every limit and error that the other packages use. Its request
-// types, such as [Create] and [Patch], are what package api passes to package fsm.
+// types, such as [Create] and [Patch], are what package api passes to package service.
 //
 // The package has no clock, disk or network, and imports the standard library alone.
 // Callers pass the time and the source of randomness. The results are replicated state:

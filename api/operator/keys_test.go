@@ -16,7 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// keyStore is StoredKeys in memory. Package fsm tests the rules of the real ones.
+// keyStore is StoredKeys in memory. Package service tests the rules of the real ones.
 type keyStore struct {
 	mu      sync.Mutex
 	keys    *session.StoredKeys

@@ -155,7 +155,7 @@ func limitTable(t *testing.T) string {
 		{"`writable_keys` of a session", bytes(limits, "MaxWritableKeys") + " fields, with " + bytes(limits, "MaxWritableBytes") + " in total"},
 		{"`name` and `claims` of a session", bytes(limits, "MaxNameBytes") + " bytes, and " + number(limits, "MaxClaims") + " claims of " + bytes(limits, "MaxClaimBytes") + " bytes each"},
 		{"`app`, `email`, `groups` of a session", bytes(limits, "MaxAppBytes") + " bytes, " + bytes(limits, "MaxEmailBytes") + " bytes, and " + number(limits, "MaxGroups") + " groups with " + bytes(limits, "MaxGroupsBytes") + " in total"},
-		{"provider tokens", bytes(limits, "MaxProviderTokensBytes") + " per session; " + number("fsm", "maxJobs") + " refreshes at once per node"},
+		{"provider tokens", bytes(limits, "MaxProviderTokensBytes") + " per session; " + number("service", "maxJobs") + " refreshes at once per node"},
 		{"session label", bytes(limits, "MaxLabelBytes") + " bytes"},
 		{"user agent, IP address", bytes(limits, "MaxUserAgentBytes") + " and " + bytes(limits, "MaxIPBytes") + " bytes; longer values are truncated"},
 		{"request", "body " + bytes("api/internal/request", "MaxBodyBytes") + " (more for several items), " + number("api/httpconn", "MaxHeaders") +
@@ -172,10 +172,10 @@ func limitTable(t *testing.T) string {
 		{"login JWT", bytes("api/auth", "MaxJWTBytes")},
 		{"issuer's key set (JWKS)", bytes("api/auth", "maxJWKSBytes") + ", " + number("api/auth", "maxJWKSKeys") + " keys, " + number("api/auth", "maxSameKid") + " per `kid`"},
 		{"issuer's discovery document", bytes("api/auth", "maxDiscoveryBytes")},
-		{"`Idempotency-Key`", number("api", "maxIdempotencyKeyBytes") + " printable ASCII characters; the newest " + number("fsm", "DefaultMaxIdempotences") + " are kept for " + kept("fsm", "idempotencyKept") + ", and all for at least a minute"},
-		{"events", "kept for `--event-retention`, at most " + number("fsm", "DefaultMaxEvents")},
+		{"`Idempotency-Key`", number("api", "maxIdempotencyKeyBytes") + " printable ASCII characters; the newest " + number("service", "DefaultMaxIdempotences") + " are kept for " + kept("fsm", "idempotencyKept") + ", and all for at least a minute"},
+		{"events", "kept for `--event-retention`, at most " + number("service", "DefaultMaxEvents")},
 		{"login histories", "kept for `--event-retention`, at most " + number("fsm", "maxOldHistory") + " events across all users, on top of the event limit"},
-		{"event streams", "`--max-streams` per node, " + number("fsm", "maxStreamsOfOne") + " per session or user; a client must reconnect and resume if " + number("fsm", "maxQueued") + " events are waiting or sending one takes over " + kept("api", "streamWriteTimeout")},
+		{"event streams", "`--max-streams` per node, " + number("service", "maxStreamsOfOne") + " per session or user; a client must reconnect and resume if " + number("service", "maxQueued") + " events are waiting or sending one takes over " + kept("api", "streamWriteTimeout")},
 		{"webhooks", number("api/webhooks", "MaxWebhooks") + ", with " + number("api/webhooks", "maxFailed") + " failed events each"},
 		{"audit trail", "kept " + kept("session", "AuditKept") + ", at most " + number("fsm", "maxAudits") + " recent entries and as many older administrative ones; fields are truncated to " + bytes("session", "MaxAuditTextBytes") + " bytes"},
 		{"console timeline", "kept " + kept("api/timeline", "kept") + ", at most " + bytes("api/timeline", "maxRecordBytes") + " (about 600 events)"},
@@ -194,7 +194,7 @@ func sourceConstant(t *testing.T, folder, name string) int64 {
 	declaration := regexp.MustCompile(`(?m)^(?:const|\t)\s*((?i:` + name + `))\b.* = `)
 	var found []*types.Const
 	must.Do(t, filepath.WalkDir("../../"+folder, func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") || strings.Contains(path, "fsmtest") {
+		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") || strings.Contains(path, "servicetest") {
 			return err
 		}
 		source, err := os.ReadFile(path)

@@ -3,7 +3,7 @@
 // every release.
 //
 // So this package does not read the clock, random numbers or the environment: a command brings the
-// time and the random values that it needs. The settings of a node are in package fsm. Package
+// time and the random values that it needs. The settings of a node are in package service. Package
 // session defines what a command does to one session; this package adds keys, indexes, events, and
 // the stored outcomes that make a repeated command harmless.
 //
@@ -19,7 +19,7 @@
 //   - An impossible state panics, because a stopped node is better than diverging nodes.
 //   - A rejection rolls nothing back, so a handler must finish its checks before it writes.
 //
-// A rejected command may change the state in only these ways, which fsmtest.WatchRejections checks:
+// A rejected command may change the state in only these ways, which servicetest.WatchRejections checks:
 //
 //   - Reading a session or an item completes what was decided earlier: a pending bulk change, or the
 //     expiry of a linked item.

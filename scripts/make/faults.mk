@@ -13,7 +13,7 @@ ROUNDS ?= 3
 flaky: build bin/gotestsum ## Find faults: repeat the tests of `make test` ROUNDS times on a busy machine, and list the failures; ARGS='-count=50 ./api' selects some
 	@GO='$(GO)' scripts/flaky $(ROUNDS) $(ARGS)
 # testing/synctest fixes the time, but not the order of goroutines. These packages use it, and take under a second.
-FAKE_TIME := ./api/console ./api/tokens ./cluster/raftnet ./cluster/wire/simnet ./fsm/events \
+FAKE_TIME := ./api/console ./api/tokens ./cluster/raftnet ./cluster/wire/simnet ./service/events \
 	./cmd/internal/lifecycle $(addprefix ./cmd/internal/server/,backup credentials diskwatch problemlog)
 flaky-fake-time:
 	@$(MAKE) --no-print-directory flaky ARGS='-count=70 $(FAKE_TIME)'
@@ -28,7 +28,7 @@ fuzz: ## Find faults: run each fuzz test for FOR (default 10s; 1000x means 1000 
 # in tests/simulate.
 simulate: ## Find faults: simulate faults, overlapping faults, and interleaved requests for FOR each (default 10s), beginning with seed SEED
 	@cd tests/simulate && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 -run=TestSimulation -for=$(FOR) -seed=$(SEED) $(ARGS)
-	@$(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 ./cluster ./fsm -run='^Test(Overlap|InterleavedRequests)$$' -for=$(FOR) -seed=$(SEED)
+	@$(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 ./cluster ./service -run='^Test(Overlap|InterleavedRequests)$$' -for=$(FOR) -seed=$(SEED)
 
 simulate-pairs: ## Find faults: in simulated clusters, lose a node after each kind of slowness, ROUNDS times, and print how long logins fail
 	@cd tests/simulate && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 -run=TestPairs -trials=$(ROUNDS) -seed=$(SEED) $(ARGS)

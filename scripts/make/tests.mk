@@ -40,7 +40,7 @@ test-client: build bin/gotestsum ## Test one part: test the Go client against re
 
 test-bench: build ## Test one part: check the pinned costs of requests, and test `make bench` on real nodes
 	@scripts/ci-packages redis-server
-	$(GO) test $(GO_TEST_FLAGS) -run '^$$' -bench '^BenchmarkCost$$' -benchtime 3x ./api ./fsm
+	$(GO) test $(GO_TEST_FLAGS) -run '^$$' -bench '^BenchmarkCost$$' -benchtime 3x ./api ./service
 	cd scripts/bench && $(GO) test $(GO_TEST_FLAGS) -timeout 20m .
 
 test-redis: build bin/gotestsum ## Test one part: test applications that were written for Redis against real nodes; FAILOVER_TIME=60 kills leaders for a minute

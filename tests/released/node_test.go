@@ -14,17 +14,17 @@ import (
 
 	"github.com/holdfastdb/holdfast/cluster"
 	"github.com/holdfastdb/holdfast/cluster/wire/simnet"
-	"github.com/holdfastdb/holdfast/fsm"
-	"github.com/holdfastdb/holdfast/fsm/features"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/service"
+	"github.com/holdfastdb/holdfast/service/features"
 	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/storage"
 )
 
 // node runs on an existing data directory. It has all parts of a server except the HTTP API.
 type node struct {
-	*fsm.Sessions
+	*service.Sessions
 	features *features.All
 	machine  *witness
 	node     *cluster.Node
@@ -118,7 +118,7 @@ func (n *node) open(dir string, c cluster.Config) (err error) {
 	if n.node, err = cluster.Open(c, n.machine); err != nil {
 		return err
 	}
-	n.Sessions, err = fsm.Open(fsm.Config{
+	n.Sessions, err = service.Open(service.Config{
 		Policy: session.DefaultPolicy(), LoginLifetime: time.Hour, Rand: rand.Reader,
 		SealKeys: n.node.SealKeys,
 		// The stored data has a pending FLUSHDB and revoke-all. A sweep would continue them, and change the counts.

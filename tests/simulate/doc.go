@@ -8,7 +8,7 @@
 //	clients (internal/testing/chaos/traffic)                         invariants (internal/testing/chaos/check)
 //	   │ transport: converts errors like package api           ▲ history
 //	   ▼                                                       │
-//	fsm.Sessions ─ cluster.Node ─ hashicorp/raft ─ fsm.Machine ┴ storage.Table ─ bbolt       × 3 or 5
+//	service.Sessions ─ cluster.Node ─ hashicorp/raft ─ service.Machine ┴ storage.Table ─ bbolt       × 3 or 5
 //	                    │                │                                │
 //	                 simnet          logDisk                         tableDisk
 //

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cluster"
-	"github.com/holdfastdb/holdfast/fsm"
-	"github.com/holdfastdb/holdfast/fsm/features"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/fsm/machine"
+	"github.com/holdfastdb/holdfast/service"
+	"github.com/holdfastdb/holdfast/service/features"
 	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/storage"
 )
@@ -48,7 +48,7 @@ type process struct {
 	table    *storage.Table
 	machine  *machine.Machine
 	node     *cluster.Node
-	sessions *fsm.Sessions
+	sessions *service.Sessions
 	features *features.All
 
 	requests atomic.Int64 // in progress
@@ -166,7 +166,7 @@ func (l *process) open(n *node, dir string, log *logDisk) (err error) {
 	if err != nil {
 		return err
 	}
-	l.sessions, err = fsm.Open(fsm.Config{
+	l.sessions, err = service.Open(service.Config{
 		Policy: w.policy, LoginLifetime: time.Hour, LogoutKept: time.Hour, Rand: rand.Reader, Logger: n.logTail.logger().With("component", "sessions"),
 		SealKeys: func() [][]byte { return [][]byte{make([]byte, session.SealKeyLen)} },
 	}, l.node, l.machine)

@@ -84,7 +84,7 @@ const maxIdempotencyKeyBytes = 255
 
 // Idempotency returns the hashes by which a repetition of this write is recognised, or nil if the request has no
 // Idempotency-Key. The field Scope is a hash of the Idempotency-Key, the caller, the session, the method, the path and
-// the query. Package fsm rejects a write if an earlier one had the same scope and another body.
+// the query. Package service rejects a write if an earlier one had the same scope and another body.
 func (c *Call) Idempotency(body []byte) (*session.Idempotency, error) {
 	key, there, err := c.HeaderValue(HeaderIdempotency)
 	if err != nil || !there {

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/cluster/pki"
 	"github.com/holdfastdb/holdfast/cmd/internal/server/diskwatch"
-	"github.com/holdfastdb/holdfast/fsm"
+	"github.com/holdfastdb/holdfast/service"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -37,13 +37,13 @@ func (v clusterView) Ready(context.Context) []api.Check {
 
 func (v clusterView) Applied(ctx context.Context, index uint64) (on, missing []string, err error) {
 	on, missing, err = v.node.Applied(ctx, index)
-	return on, missing, fsm.AsSession(err)
+	return on, missing, service.AsSession(err)
 }
 
 func (v clusterView) Status(ctx context.Context) (clusterstatus.Status, error) {
 	v.checkFiles(ctx)
 	status, err := v.node.Status(ctx)
-	return status, fsm.AsSession(err)
+	return status, service.AsSession(err)
 }
 
 func (v clusterView) Change(ctx context.Context, c operator.MembershipChange) (operator.MembershipEffect, error) {
@@ -67,7 +67,7 @@ func rejectedChange(err error) error {
 			return code.With("%v", err)
 		}
 	}
-	return fsm.AsSession(err)
+	return service.AsSession(err)
 }
 
 // RotateKey implements api.Cluster: it performs one step of a cluster key rotation.
@@ -85,7 +85,7 @@ func (v clusterView) RotateKey(ctx context.Context, step, key string) (operator.
 		return operator.KeyStep{}, session.ErrChangeRefused.With("%v", err)
 	}
 	if err != nil {
-		return operator.KeyStep{}, fsm.AsSession(err)
+		return operator.KeyStep{}, service.AsSession(err)
 	}
 	response := operator.KeyStep{Step: made.Step, Key: made.Key, Done: made.Done, Missing: make([]operator.KeyMissing, 0, len(made.Missing))}
 	for _, m := range made.Missing {

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/api/webhooks"
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
-	"github.com/holdfastdb/holdfast/fsm"
+	"github.com/holdfastdb/holdfast/service"
 )
 
 // webhooksTimeout is how long the list of webhooks may take. It needs the leader.
@@ -21,7 +21,7 @@ const webhooksTimeout = time.Second
 func (s *Server) findings(ctx context.Context) (operator.Findings, error) {
 	status, err := s.node.Status(ctx)
 	if err != nil {
-		return operator.Findings{}, fsm.AsSession(err)
+		return operator.Findings{}, service.AsSession(err)
 	}
 	if response, ok := leaving(status, s.cfg.NodeID); ok {
 		return response, nil

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
 	"github.com/holdfastdb/holdfast/cmd/internal/server/peers"
-	"github.com/holdfastdb/holdfast/fsm"
+	"github.com/holdfastdb/holdfast/service"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -74,7 +74,7 @@ func (s *Server) approve(ctx context.Context, q approval) (peers.Nothing, error)
 		return nil, session.ErrNoLeader.With("nothing was changed, because the leader is still starting: try again")
 	}
 	if _, err := s.node.Read(ctx, 0, true); err != nil {
-		return nil, fsm.AsSession(err)
+		return nil, service.AsSession(err)
 	}
 	if q.Hash != (session.KeyHash{}) && s.credentials.Keys.RoleOf(q.Hash) != auth.RoleOperator {
 		return nil, session.ErrKeyInvalid.With("The leader doesn't accept this key.")

@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfastdb/holdfast/cluster"
-	"github.com/holdfastdb/holdfast/fsm/provider"
+	"github.com/holdfastdb/holdfast/service/provider"
 )
 
 // registerMetrics registers the statistics of packages that must not import Prometheus. Each scrape reads them once.
@@ -182,7 +182,7 @@ func (s *Server) exportArchives(to scrape) {
 	to.counter("archives_total", "Backups this process has written to --snapshot-dir.", f.Written)
 }
 
-// countRefreshes returns the function for fsm.Config.OnRefresh.
+// countRefreshes returns the function for service.Config.OnRefresh.
 func countRefreshes(registry *prometheus.Registry) (func(result string), error) {
 	refreshes := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "holdfast_provider_refreshes_total", Help: "Refreshes of access tokens at the identity provider, by result: refreshed, failed, rejected (the session ended), or lost (it has no tokens now).",

@@ -1,4 +1,4 @@
-// Package node assembles one running node from the packages storage, fsm, cluster, and api, and connects them through the
+// Package node assembles one running node from the packages storage, fsm, service, cluster, and api, and connects them through the
 // interfaces that they declare. It also has what needs several of them, such as probes and late audit entries. Other
 // features belong in packages that can be tested without a node.
 //
@@ -39,9 +39,9 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/server/diskwatch"
 	"github.com/holdfastdb/holdfast/cmd/internal/server/problemlog"
 	"github.com/holdfastdb/holdfast/cmd/internal/server/tracing"
-	"github.com/holdfastdb/holdfast/fsm"
-	"github.com/holdfastdb/holdfast/fsm/features"
 	"github.com/holdfastdb/holdfast/fsm/machine"
+	"github.com/holdfastdb/holdfast/service"
+	"github.com/holdfastdb/holdfast/service/features"
 	"github.com/holdfastdb/holdfast/storage"
 	"github.com/holdfastdb/holdfast/storage/room"
 )
@@ -68,7 +68,7 @@ type Server struct {
 	machine     *machine.Machine
 	schedule    *backup.Schedule // nil without --snapshot-dir
 	node        *cluster.Node
-	sessions    *fsm.Sessions
+	sessions    *service.Sessions
 	features    *features.All
 	keys        *credentials.Member
 	tokens      *tokens.Signer

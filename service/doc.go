@@ -1,0 +1,48 @@
+// Package service is the session service of a node. It proposes commands to the replicated log, and
+// serves reads from the table of this node.
+//
+//	api ── Sessions ── command ──▶ Log … Log ──▶ machine ── stage ──▶ storage
+//	          ▲                                     │
+//	          └─────────────── reply ───────────────┘
+//
+// Three packages make up the core:
+//
+//	fsm      checks requests, proposes commands and reads. Has settings, timeouts and goroutines.
+//	machine  executes committed commands. Runs on every node, with the same result.
+//	format   encodes and decodes commands, replies, keys and stored values.
+//
+// The other packages in this directory are optional features. They propose and read through Core (core.go), and this package
+// imports none of them.
+//
+// Begin with sessions.go, which has the settings, the log as the service sees it, and opens the
+// service. The first word of most other files' names is their role:
+//
+//	propose_  checks a request and commits a command. Runs on the node that received the request.
+//	read_     serves a read from the table of this node.
+//
+// To follow the life of a session, read these files in order:
+//
+//	create   propose_create  machine/create
+//	read     read_session    propose_touch
+//	patch    propose_patch   machine/patch
+//	rotate   propose_rotate  machine/refresh
+//	revoke   propose_logout  machine/revoke
+//	expire   propose_sweep   machine/sweep
+//
+// All commands pass through propose_command, machine/machine and machine/command.
+//
+// # Where a session's expiry is decided
+//
+//   - session.Session.ExpiresAt computes the time, and LiveAt compares it with a clock.
+//   - entry.live (machine/sessions.go) hides expired sessions from commands.
+//   - entry.expire (machine/sweep.go) removes expired sessions.
+//   - Sessions.lookupConfirmed (read_consistency.go) decides when a read may report an expiry.
+//
+// # Consistency
+//
+// A node may report from its own table that a session is live. Before it reports that a session is
+// not live, it needs a barrier, in which a majority confirms that the table is up to date.
+//
+// This package does not know which node leads or how commands reach the leader. The interface Log
+// hides that.
+package service
