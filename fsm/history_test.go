@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	. "github.com/holdfastdb/holdfast/service/servicetest"
 	"github.com/holdfastdb/holdfast/session"
@@ -376,7 +376,7 @@ func (c *choices) history(n int) (entries []Entry) {
 func replay(t *testing.T, entries []Entry, between func(m *Member, i int)) (hashes []uint64) {
 	t.Helper()
 	l := &Log{T: t, Dir: t.TempDir()}
-	l.Limited(func(n *machine.Limits) { n.Rewrites = 0 }) // as when the logs in testdata were written
+	l.Limited(func(n *fsm.Limits) { n.Rewrites = 0 }) // as when the logs in testdata were written
 	m := &Member{Log: l, Path: filepath.Join(l.Dir, "t.db")}
 	m.Open()
 	defer func() { _ = m.Table.Close() }()
@@ -484,7 +484,7 @@ func FuzzApply(f *testing.F) {
 }
 
 // emptied deletes everything in the table, and returns a new machine for it.
-func emptied(t *testing.T, table *storage.Table) *machine.Machine {
+func emptied(t *testing.T, table *storage.Table) *fsm.Machine {
 	t.Helper()
 	var all storage.Batch
 	must.Do(t, table.Scan([]byte{0}, nil, func(key, _ []byte) bool {
@@ -493,7 +493,7 @@ func emptied(t *testing.T, table *storage.Table) *machine.Machine {
 	}))
 	table.Write(&all)
 	table.Advance(1, 1)
-	m := must.Get(machine.Open(table))(t)
+	m := must.Get(fsm.Open(table))(t)
 	WatchRejections(t, m)
 	return m
 }

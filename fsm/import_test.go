@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	. "github.com/holdfastdb/holdfast/service/servicetest"
 	"github.com/holdfastdb/holdfast/session"
@@ -78,7 +78,7 @@ func FuzzImport(f *testing.F) {
 	f.Add([]byte{}, []byte("HOLDFAST"), true)
 	table := must.Get(storage.Open(filepath.Join(f.TempDir(), "t.db"), Quiet()))(f)
 	f.Cleanup(func() { _ = table.Close() })
-	m := must.Get(machine.Open(table))(f)
+	m := must.Get(fsm.Open(table))(f)
 	m.Begin(1, 1, int64(Midnight), Cluster)
 	f.Fuzz(func(t *testing.T, key, value []byte, bare bool) {
 		archive := value

@@ -13,8 +13,8 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	. "github.com/holdfastdb/holdfast/service/servicetest"
 	"github.com/holdfastdb/holdfast/session"
@@ -286,7 +286,7 @@ func (r *trial) third(t *rapid.T) {
 	defer os.Remove(path)
 	table := must.Get(storage.Open(path, storage.Options{InitialMmapSize: 1 << 20}))(t)
 	defer table.Close()
-	machine := must.Get(machine.Open(table))(t)
+	machine := must.Get(fsm.Open(table))(t)
 	from := r.any(t)
 	r.log.Mu.Lock() // the members propose ticks and touches in the background
 	defer r.log.Mu.Unlock()

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	. "github.com/holdfastdb/holdfast/service/servicetest"
 	"github.com/holdfastdb/holdfast/session"
@@ -90,7 +90,7 @@ func TestRevokeUser_EmptiesThePoolsOfAllTenants(t *testing.T) {
 	next := slices.Concat(m.LoginsIn("acme", 1), m.LoginsIn("globex", 2))
 	_, err := m.Create(t.Context(), LoginIn("acme"))
 	WantCode(t, err, session.CodeSessionLimit)
-	l.Limited(func(n *machine.Limits) { n.Rewrites = DirectSessions })
+	l.Limited(func(n *fsm.Limits) { n.Rewrites = DirectSessions })
 	must.Get(m.Sweep(t.Context()))(t)
 	m.MustLiveAll(acme[:1], next)
 }

@@ -7,8 +7,8 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -133,7 +133,7 @@ func (s *Sessions) storedBytes(e *format.Envelope, body format.CommandBody) (rew
 
 // sizeIfLarge returns the size of this node's copy of a record if it exceeds smallItem, and otherwise 0. It copies nothing.
 func (s *Sessions) sizeIfLarge(key []byte) (size int) {
-	_ = s.machine.PeekAll([][]byte{key}, func(_ int, _ *machine.Seen, raw []byte, _ bool) error {
+	_ = s.machine.PeekAll([][]byte{key}, func(_ int, _ *fsm.Seen, raw []byte, _ bool) error {
 		size = len(raw)
 		return nil
 	})

@@ -6,8 +6,8 @@ import (
 	"io"
 	"log/slog"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -245,12 +245,12 @@ type Table struct {
 	Now session.Time // an estimate of the log's time, which is never too low
 }
 
-// Reader has the methods of machine.Machine that only read, and ViewInTurn for lists.
+// Reader has the methods of fsm.Machine that only read, and ViewInTurn for lists.
 type Reader interface {
-	Get(key []byte) (value []byte, there bool, seen machine.Seen, err error)
-	PeekAll(keys [][]byte, fn func(i int, s *machine.Seen, value []byte, borrowed bool) error) error
-	View(func(*machine.View) error) error
-	ViewInTurn(context.Context, func(*machine.View) error) error
+	Get(key []byte) (value []byte, there bool, seen fsm.Seen, err error)
+	PeekAll(keys [][]byte, fn func(i int, s *fsm.Seen, value []byte, borrowed bool) error) error
+	View(func(*fsm.View) error) error
+	ViewInTurn(context.Context, func(*fsm.View) error) error
 	Save(context.Context, io.Writer) (session.Index, error)
 	Index() session.Index
 	Level() (reached, known uint16)
@@ -260,21 +260,21 @@ type Reader interface {
 	LastLogout() uint64
 	EventsAdded() <-chan struct{}
 	Stats() (session.Stats, error)
-	Backlog(now session.Time) (machine.Backlog, error)
+	Backlog(now session.Time) (fsm.Backlog, error)
 	StoredKeys() *session.StoredKeys
 	Blinding() (sealed []byte, err error)
 }
 
 // Walk calls a function for the pairs with from ≤ key < to, until it returns false. Writes can happen while it runs. The
 // result is the index at which it began.
-func (t Table) Walk(ctx context.Context, from, to []byte, each func(v *machine.View, key, value []byte) (more bool, err error)) (session.Index, error) {
+func (t Table) Walk(ctx context.Context, from, to []byte, each func(v *fsm.View, key, value []byte) (more bool, err error)) (session.Index, error) {
 	return walk(ctx, t, from, to, each)
 }
 
 // Search is like Walk, but ends early once it has used up the work or time for one page of a list. It reports whether it has.
-func (t Table) Search(ctx context.Context, from, to []byte, each func(v *machine.View, key, value []byte) (more bool, err error)) (at session.Index, cut bool, err error) {
+func (t Table) Search(ctx context.Context, from, to []byte, each func(v *fsm.View, key, value []byte) (more bool, err error)) (at session.Index, cut bool, err error) {
 	effort := beginSearch(ctx)
-	at, err = t.Walk(ctx, from, to, func(v *machine.View, key, value []byte) (bool, error) {
+	at, err = t.Walk(ctx, from, to, func(v *fsm.View, key, value []byte) (bool, error) {
 		if cut = effort.exhausted(); cut {
 			return false, nil
 		}

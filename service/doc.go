@@ -1,15 +1,15 @@
 // Package service is the session service of a node. It proposes commands to the replicated log, and
 // serves reads from the table of this node.
 //
-//	api ── Sessions ── command ──▶ Log … Log ──▶ machine ── stage ──▶ storage
+//	api ── Sessions ── command ──▶ Log … Log ──▶   fsm   ── stage ──▶ storage
 //	          ▲                                     │
 //	          └─────────────── reply ───────────────┘
 //
 // Three packages make up the core:
 //
-//	fsm      checks requests, proposes commands and reads. Has settings, timeouts and goroutines.
-//	machine  executes committed commands. Runs on every node, with the same result.
-//	format   encodes and decodes commands, replies, keys and stored values.
+//	service     checks requests, proposes commands and reads. Has settings, timeouts and goroutines.
+//	fsm         executes committed commands. Runs on every node, with the same result.
+//	fsm/format  encodes and decodes commands, replies, keys and stored values.
 //
 // The other packages in this directory are optional features. They propose and read through Core (core.go), and this package
 // imports none of them.
@@ -22,20 +22,20 @@
 //
 // To follow the life of a session, read these files in order:
 //
-//	create   propose_create  machine/create
+//	create   propose_create  fsm/create
 //	read     read_session    propose_touch
-//	patch    propose_patch   machine/patch
-//	rotate   propose_rotate  machine/refresh
-//	revoke   propose_logout  machine/revoke
-//	expire   propose_sweep   machine/sweep
+//	patch    propose_patch   fsm/patch
+//	rotate   propose_rotate  fsm/refresh
+//	revoke   propose_logout  fsm/revoke
+//	expire   propose_sweep   fsm/sweep
 //
-// All commands pass through propose_command, machine/machine and machine/command.
+// All commands pass through propose_command, fsm/fsm and fsm/command.
 //
 // # Where a session's expiry is decided
 //
 //   - session.Session.ExpiresAt computes the time, and LiveAt compares it with a clock.
-//   - entry.live (machine/sessions.go) hides expired sessions from commands.
-//   - entry.expire (machine/sweep.go) removes expired sessions.
+//   - entry.live (fsm/sessions.go) hides expired sessions from commands.
+//   - entry.expire (fsm/sweep.go) removes expired sessions.
 //   - Sessions.lookupConfirmed (read_consistency.go) decides when a read may report an expiry.
 //
 // # Consistency

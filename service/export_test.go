@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -54,7 +54,7 @@ func (s *Sessions) Once(ctx context.Context, idem *session.Idempotency, write fu
 	return s.once(ctx, idem, write)
 }
 
-func (s *Sessions) Walk(ctx context.Context, from, to []byte, each func(*machine.View, []byte, []byte) (bool, error)) (session.Index, error) {
+func (s *Sessions) Walk(ctx context.Context, from, to []byte, each func(*fsm.View, []byte, []byte) (bool, error)) (session.Index, error) {
 	return walk(ctx, s.machine, from, to, each)
 }
 

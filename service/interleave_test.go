@@ -14,8 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	. "github.com/holdfastdb/holdfast/service/servicetest"
 	"github.com/holdfastdb/holdfast/session"
@@ -111,7 +111,7 @@ func (s *shuffler) open() *Log {
 		l.Now = s.log.Now.Add(pick(s, time.Second, time.Minute))
 	}
 	rewrites, unswept := pick[uint64](s, 0, 0, 1, 3, DirectSessions), pick(s, 2, 2000)
-	l.Limited(func(n *machine.Limits) {
+	l.Limited(func(n *fsm.Limits) {
 		n.Rewrites, n.Unswept, n.TakenBytes, n.OldHistory, n.ValueWork = rewrites, unswept, 200, 10, 1<<20
 	})
 	s.log, s.waiting, s.users = l, nil, pick(s, []string{"ada"}, []string{"ada", "ada", "bob"})

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -56,7 +56,7 @@ func (s *Sessions) hasNamesake(ctx context.Context, access session.Access, user 
 // has ended in the meantime is no error. The outcome's index also covers the sessions that other requests
 // have ended, because "log out everywhere" waits only for that index.
 func (s *Sessions) changeEach(ids []session.ID, atOnce int, all *session.Outcome, change func(session.ID) (format.Reply, error)) error {
-	err := s.machine.View(func(v *machine.View) error { // Machine.Index may be older than what the caller has read
+	err := s.machine.View(func(v *fsm.View) error { // Machine.Index may be older than what the caller has read
 		all.Index = s.machine.IndexAt(max(all.Index.Index, v.Index.Index))
 		return nil
 	})

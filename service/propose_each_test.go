@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	. "github.com/holdfastdb/holdfast/service/servicetest"
 	"github.com/holdfastdb/holdfast/session"
@@ -74,7 +74,7 @@ func TestRevokeUser_TenantKeyWaitsForConcurrentLogout(t *testing.T) {
 		"during the search": func(m *Member, otherLogout func()) {
 			// An entry is in the table before its machine reports the index. A second machine prolongs that moment.
 			m.Flush()
-			m.Machine = must.Get(machine.Open(m.Table))(m.Log.T)
+			m.Machine = must.Get(fsm.Open(m.Table))(m.Log.T)
 			otherLogout()
 		},
 	} {

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -39,7 +39,7 @@ type evictionRank uint8
 
 const (
 	rankEnded    evictionRank = iota // the session has ended, but is still in the table
-	rankConfined                     // a confined session in the shared pool, which must not push out the others; see machine/pool.go
+	rankConfined                     // a confined session in the shared pool, which must not push out the others; see fsm/pool.go
 	rankOther
 )
 
@@ -158,7 +158,7 @@ func (s *Sessions) leastActive(ctx context.Context, pool format.Pool, index uint
 	pool.Tenant = session.TenantOf(pool.Tenant)
 	var all []evictionCandidate
 	prefix := format.UserPrefix(pool.User)
-	_, err = walk(ctx, s.machine, prefix, format.PrefixEnd(prefix), func(v *machine.View, key, _ []byte) (bool, error) {
+	_, err = walk(ctx, s.machine, prefix, format.PrefixEnd(prefix), func(v *fsm.View, key, _ []byte) (bool, error) {
 		id := format.TailComplement(key)
 		rec, counted, err := v.CountedSession(id)
 		if err != nil || !counted || rec.Pool() != pool {

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	. "github.com/holdfastdb/holdfast/service/servicetest"
 	"github.com/holdfastdb/holdfast/session"
@@ -71,7 +71,7 @@ func TestLevel_RejectsNewerDataDirectory(t *testing.T) {
 	table.Write(&b)
 	table.Advance(1, 1)
 	must.Do(t, table.Flush(t.Context(), 1, 1))
-	if _, err := machine.Open(table); !errors.Is(err, format.ErrNewerLevel) {
+	if _, err := fsm.Open(table); !errors.Is(err, format.ErrNewerLevel) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -5,8 +5,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -163,7 +163,7 @@ func (s *Sessions) checkKept(ctx context.Context, access session.Access, user st
 	}
 	v, found, err := s.find(ctx, keep, nil, session.Client{}, session.Consistency{Strong: true})
 	if err == nil && (!found || v.Session.UserID != user || !access.Sees(&v.Session)) {
-		err = machine.ErrKeptSession
+		err = fsm.ErrKeptSession
 	}
 	return err
 }

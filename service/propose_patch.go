@@ -5,8 +5,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -122,7 +122,7 @@ func (s *Sessions) release(ctx context.Context, b *format.PatchUserBody) {
 func (s *Sessions) checkRoom(ctx context.Context, b *format.PatchUserBody, index uint64) (n uint64, err error) {
 	err = s.eachOf(ctx, format.UserPrefix(b.UserID), index, func(rec *format.SessionRecord, _ bool) error {
 		n++
-		if machine.HasRoom(&rec.Session, b.Patch) {
+		if fsm.HasRoom(&rec.Session, b.Patch) {
 			return nil
 		}
 		_, _, err := rec.Patched(b.Patch, rec.UpdatedAt)

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -33,7 +33,7 @@ func (s *Sessions) rotate(ctx context.Context, c session.Refresh) (session.Refre
 // runGraceTicks keeps the log from falling silent while a grace period runs, until ctx ends. The machine takes a silence for an
 // outage.
 func (s *Sessions) runGraceTicks(ctx context.Context) {
-	every(ctx, machine.GraceTick, func() {
+	every(ctx, fsm.GraceTick, func() {
 		if !s.log.Leading() || !s.machine.GraceTickDue(session.Time(s.log.Now())) {
 			return
 		}

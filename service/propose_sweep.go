@@ -5,8 +5,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -173,7 +173,7 @@ func (s *Sessions) newSweepPace() *sweepPace {
 
 // next returns the limit of the next command, or 0 if it's too early for one.
 func (p *sweepPace) next(flying int) uint64 {
-	owed := min(p.s.machine.Written()-p.written, machine.MaxSweep/2)
+	owed := min(p.s.machine.Written()-p.written, fsm.MaxSweep/2)
 	limit := owed + owed/4
 	switch {
 	case flying == 0 && p.s.log.AdmitBulk():
@@ -190,7 +190,7 @@ func (p *sweepPace) next(flying int) uint64 {
 // example because the rows must be read from a slow disk.
 func (p *sweepPace) spareWork() uint64 {
 	elapsed, busy := time.Since(p.spareAt), p.s.log.ApplyTime()
-	most := min(2*p.spare, machine.MaxSweep/4)
+	most := min(2*p.spare, fsm.MaxSweep/4)
 	if busy-p.busy > elapsed/2 {
 		most = p.spare / 2
 	}

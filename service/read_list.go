@@ -5,8 +5,8 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -35,7 +35,7 @@ func (s *Sessions) eachAt(ctx context.Context, prefix []byte, at session.Consist
 	if err != nil {
 		return err
 	}
-	_, err = walk(ctx, s.machine, prefix, format.PrefixEnd(prefix), func(v *machine.View, key, _ []byte) (bool, error) {
+	_, err = walk(ctx, s.machine, prefix, format.PrefixEnd(prefix), func(v *fsm.View, key, _ []byte) (bool, error) {
 		id := format.TailID(key)
 		if prefix[0] == format.PrefixUser {
 			id = format.TailComplement(key)
@@ -121,7 +121,7 @@ type lister struct {
 }
 
 // readBatch reads the next sessions. It reports whether there may be more for this page.
-func (l *lister) readBatch(v *machine.View) (more bool, err error) {
+func (l *lister) readBatch(v *fsm.View) (more bool, err error) {
 	if l.page.Index.IsZero() {
 		l.page.Index = v.Index
 		if err := l.count(v); err != nil {
@@ -169,7 +169,7 @@ func (l *lister) unread() (from, to []byte) {
 
 // scan calls fn for the sessions after l.last, the newest first, until it returns false. The record
 // is valid only during the call, and nil if the ID comes from an index.
-func (l *lister) scan(v *machine.View, fn func(id session.ID, raw []byte) bool) error {
+func (l *lister) scan(v *fsm.View, fn func(id session.ID, raw []byte) bool) error {
 	var prefix []byte
 	switch {
 	case l.scansAll():
@@ -188,7 +188,7 @@ func (l *lister) scan(v *machine.View, fn func(id session.ID, raw []byte) bool) 
 }
 
 // count reads how many sessions there are, if the state knows that.
-func (l *lister) count(v *machine.View) error {
+func (l *lister) count(v *fsm.View) error {
 	if l.want.UserID != "" {
 		raw, ok, err := v.Get(format.AccountKey(l.want.UserID))
 		if err != nil || !ok {
@@ -214,7 +214,7 @@ func (l *lister) count(v *machine.View) error {
 
 // add adds a session to the page if it is wanted. It returns false if the page has no room
 // for its data.
-func (l *lister) add(v *machine.View, id session.ID, raw []byte) (fits bool, err error) {
+func (l *lister) add(v *fsm.View, id session.ID, raw []byte) (fits bool, err error) {
 	raw, err = l.fetch(v, id, raw)
 	if err != nil || raw == nil {
 		return true, err
@@ -238,7 +238,7 @@ func (l *lister) add(v *machine.View, id session.ID, raw []byte) (fits bool, err
 }
 
 // fetch returns a record that outlives the scan, or nil if it's missing or the filters reject it.
-func (l *lister) fetch(v *machine.View, id session.ID, scanned []byte) ([]byte, error) {
+func (l *lister) fetch(v *fsm.View, id session.ID, scanned []byte) ([]byte, error) {
 	if scanned != nil && l.want.Filters() {
 		l.spend(1, skimCost)
 		if ok, err := l.matches(scanned); err != nil || !ok {
@@ -276,16 +276,16 @@ func (l *lister) matches(raw []byte) (bool, error) {
 }
 
 // hasAll reports whether all live sessions of the user were read.
-func (l *lister) hasAll(v *machine.View) bool {
+func (l *lister) hasAll(v *fsm.View) bool {
 	return v.Ops != nil && l.want.UserID != "" && l.want.Cursor == "" && v.Index == l.page.Index && l.seen == l.live
 }
 
 // walk calls the given function for the pairs with from ≤ key < to, until it returns
 // false. It reads the pairs in batches, and writes can happen between two batches. The
 // returned index is that of the first batch.
-func walk(ctx context.Context, table Reader, from, to []byte, each func(v *machine.View, key, value []byte) (more bool, err error)) (at session.Index, err error) {
+func walk(ctx context.Context, table Reader, from, to []byte, each func(v *fsm.View, key, value []byte) (more bool, err error)) (at session.Index, err error) {
 	for more := true; more; {
-		err := viewBatch(ctx, table, func(v *machine.View) error {
+		err := viewBatch(ctx, table, func(v *fsm.View) error {
 			if at.IsZero() {
 				at = v.Index
 			}

@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/service"
 	. "github.com/holdfastdb/holdfast/service/servicetest"
@@ -132,7 +132,7 @@ func TestList_ReportsIndexOfFirstBatch(t *testing.T) {
 		must.Get(m.Revoke(t.Context(), session.Revoke{Actor: Service(), Target: first}))(t)
 	}}
 	var seen []session.ID
-	at := must.Get(m.Walk(ctx, format.UserPrefix("alice"), format.PrefixEnd(format.UserPrefix("alice")), func(_ *machine.View, key, _ []byte) (bool, error) {
+	at := must.Get(m.Walk(ctx, format.UserPrefix("alice"), format.PrefixEnd(format.UserPrefix("alice")), func(_ *fsm.View, key, _ []byte) (bool, error) {
 		seen = append(seen, format.TailComplement(key))
 		return true, nil
 	}))(t)

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 )
 
 // LogoutsInVainRemedy says what to do about the issuers that LogoutsInVain returns.
@@ -50,7 +50,7 @@ func (s *Sessions) LogoutsInVain() []string {
 // lacksSIDs reports whether an issuer has sessions, but none with a sid.
 func (s *Sessions) lacksSIDs(issuer string) bool {
 	var bySID, bySubject bool
-	err := s.machine.View(func(v *machine.View) error {
+	err := s.machine.View(func(v *fsm.View) error {
 		for index, found := range map[byte]*bool{format.PrefixSID: &bySID, format.PrefixSubject: &bySubject} {
 			prefix := format.IssuerPrefix(index, issuer)
 			if err := v.Scan(prefix, format.PrefixEnd(prefix), func(_, _ []byte) bool {

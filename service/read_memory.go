@@ -4,7 +4,7 @@ import (
 	"context"
 	"runtime"
 
-	"github.com/holdfastdb/holdfast/fsm/machine"
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -24,17 +24,17 @@ func Metered[T any](ctx context.Context, read func() (T, error)) (result T, err 
 
 // listedMachine is a machine whose lists can take turns.
 type listedMachine struct {
-	*machine.Machine
+	*fsm.Machine
 	listing chan struct{} // holds a value for each ViewInTurn that runs
 }
 
-func newListedMachine(m *machine.Machine) *listedMachine {
+func newListedMachine(m *fsm.Machine) *listedMachine {
 	return &listedMachine{m, make(chan struct{}, runtime.GOMAXPROCS(0))}
 }
 
 // ViewInTurn is View for one batch of a list. Only as many run at once as there are cores, because Go would make Raft and logins
 // wait behind all of the others.
-func (m *listedMachine) ViewInTurn(ctx context.Context, fn func(*machine.View) error) error {
+func (m *listedMachine) ViewInTurn(ctx context.Context, fn func(*fsm.View) error) error {
 	select {
 	case m.listing <- struct{}{}:
 	default:
@@ -50,7 +50,7 @@ func (m *listedMachine) ViewInTurn(ctx context.Context, fn func(*machine.View) e
 }
 
 // viewBatch reads one batch of a list. The lists of requests that only read take turns, but those of logouts and upkeep never wait.
-func viewBatch(ctx context.Context, table Reader, read func(*machine.View) error) error {
+func viewBatch(ctx context.Context, table Reader, read func(*fsm.View) error) error {
 	if ctx.Value(session.QueueListsKey{}) == true {
 		return table.ViewInTurn(ctx, read)
 	}

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfastdb/holdfast/fsm/machine"
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	. "github.com/holdfastdb/holdfast/service/servicetest"
 	"github.com/holdfastdb/holdfast/session"
@@ -92,7 +92,7 @@ func TestLists_TakeTurnsButNotForLogouts(t *testing.T) {
 		m.Login("ada", "")
 		for range runtime.GOMAXPROCS(0) {
 			go func() {
-				_ = m.Core().Background().Table().ViewInTurn(t.Context(), func(*machine.View) error { <-resume; return nil })
+				_ = m.Core().Background().Table().ViewInTurn(t.Context(), func(*fsm.View) error { <-resume; return nil })
 			}()
 		}
 		defer close(resume)

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	. "github.com/holdfastdb/holdfast/service/servicetest"
 	"github.com/holdfastdb/holdfast/storage"
@@ -32,7 +32,7 @@ func TestScrub_DetectsMissingOrExtraPair(t *testing.T) {
 				must.Do(t, m.Machine.Flush(at+1, term))
 			}
 			hurt(change)
-			if err := m.Machine.Scrub(t.Context(), storage.Full); !errors.Is(err, machine.ErrStateHash) || !strings.Contains(err.Error(), m.Path) {
+			if err := m.Machine.Scrub(t.Context(), storage.Full); !errors.Is(err, fsm.ErrStateHash) || !strings.Contains(err.Error(), m.Path) {
 				t.Errorf("got %v", err)
 			}
 			hurt(func(b *storage.Batch) { // repairs the table, which is checked at the end of the test

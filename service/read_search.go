@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/holdfastdb/holdfast/fsm/machine"
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -107,14 +107,14 @@ func (e *searchEffort) awaitTurn(ctx context.Context) bool {
 
 // readPage calls readBatch until it reports that the page is complete. The throttle shortens a page, but never fails it: a load
 // balancer would repeat the request on every node, and count the failures against them.
-func (s *Sessions) readPage(ctx context.Context, effort *searchEffort, readBatch func(*machine.View) (more bool, err error)) error {
+func (s *Sessions) readPage(ctx context.Context, effort *searchEffort, readBatch func(*fsm.View) (more bool, err error)) error {
 	for more := true; more; {
 		if !effort.awaitTurn(ctx) {
 			effort.most = minSearched
 		} else if effort.warm != nil {
 			effort.warm()
 		}
-		err := viewBatch(ctx, s.machine, func(v *machine.View) (err error) {
+		err := viewBatch(ctx, s.machine, func(v *fsm.View) (err error) {
 			more, err = readBatch(v)
 			return err
 		})

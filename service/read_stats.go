@@ -4,13 +4,13 @@ import (
 	"context"
 	"sync/atomic"
 
-	"github.com/holdfastdb/holdfast/fsm/machine"
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 // Backlog describes the queues of a node.
 type Backlog struct {
-	machine.Backlog
+	fsm.Backlog
 	// Touches is the number of touches that were not sent yet. A touch records that a
 	// session was used.
 	Touches int

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/session/spelling"
 )
@@ -41,7 +41,7 @@ type userLister struct {
 }
 
 // readBatch reads the next accounts. It reports whether there may be more for this page.
-func (l *userLister) readBatch(v *machine.View) (more bool, err error) {
+func (l *userLister) readBatch(v *fsm.View) (more bool, err error) {
 	if l.page.Index.IsZero() {
 		l.page.Index = v.Index
 		if l.want.Cursor == "" && l.want.Prefix != "" {
@@ -84,7 +84,7 @@ func (l *userLister) readBatch(v *machine.View) (more bool, err error) {
 const maxCounted = 256
 
 // add adds a user to the page, if there are live sessions or the wanted history.
-func (l *userLister) add(v *machine.View, id string, account []byte) error {
+func (l *userLister) add(v *fsm.View, id string, account []byte) error {
 	a, err := format.DecodeAccount(account)
 	hasHistory := l.want.Whole && l.want.TenantID == "" && a.LastEvent != session.EventID{}
 	if err != nil || a.Live == 0 && !hasHistory {
@@ -124,7 +124,7 @@ func (l *userLister) add(v *machine.View, id string, account []byte) error {
 
 // loginTime returns when a session began, or 0 for a linked login that may have been imported: it had no address at
 // first, or its item is older than its session.
-func loginTime(v *machine.View, id session.ID) (session.Time, error) {
+func loginTime(v *fsm.View, id session.ID) (session.Time, error) {
 	rec, there, err := v.Session(id)
 	if there && rec.Linked() && (rec.Device.FirstIP == "" || id.Time().Sub(rec.CreatedAt) >= 10*time.Second) {
 		return 0, nil
@@ -133,7 +133,7 @@ func loginTime(v *machine.View, id session.ID) (session.Time, error) {
 }
 
 // inTenant reports whether a session is in a tenant, which may be session.NoTenant.
-func inTenant(v *machine.View, tenant string, id session.ID) (bool, error) {
+func inTenant(v *fsm.View, tenant string, id session.ID) (bool, error) {
 	if tenant == session.NoTenant { // the index by tenant lacks these sessions
 		rec, there, err := v.Session(id)
 		return there && rec.TenantID == "", err
@@ -155,7 +155,7 @@ func (s *Sessions) TenantsLike(ctx context.Context, id string, at session.Consis
 		return nil, err
 	}
 	search, effort, from := spelling.NewSearch(id, true), beginSearch(ctx), []byte{format.PrefixTenant}
-	err = s.readPage(ctx, &effort, func(v *machine.View) (more bool, err error) {
+	err = s.readPage(ctx, &effort, func(v *fsm.View) (more bool, err error) {
 		for end := effort.read + listBatch; effort.read < end && err == nil; effort.read++ {
 			more = false
 			err = v.Scan(from, []byte{format.PrefixTenant + 1}, func(key, _ []byte) bool {

@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -145,7 +145,7 @@ type Sessions struct {
 // Open returns a Sessions and starts its background goroutines: the sweeper
 // and the sender of touches. A touch records that a session was used. Close stops
 // the goroutines.
-func Open(cfg Config, log Log, machine *machine.Machine) (*Sessions, error) {
+func Open(cfg Config, log Log, machine *fsm.Machine) (*Sessions, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, fmt.Errorf("open the session service: %w", err)
 	}

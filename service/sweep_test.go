@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/service"
 	. "github.com/holdfastdb/holdfast/service/servicetest"
@@ -340,7 +340,7 @@ func TestSweep_LargeCommandIsBoundedByBytes(t *testing.T) {
 
 func TestSweep_LargeCommandSparesCopiesOfTakenItems(t *testing.T) {
 	const most = 10_000
-	l := NewLog(t, 1).Deferring(DirectSessions).Limited(func(n *machine.Limits) { n.TakenBytes = most })
+	l := NewLog(t, 1).Deferring(DirectSessions).Limited(func(n *fsm.Limits) { n.TakenBytes = most })
 	m := l.Members[0]
 	for range 20 {
 		m.Put("a", strings.Repeat("x", 1000))

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"context"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/service"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -42,7 +42,7 @@ func (s *Admin) listAudit(ctx context.Context, q session.ListAudit) (session.Aud
 	}
 	page, action, size := session.AuditPage{Next: q.After}, []byte(q.Action), 0
 	from := append(format.AuditKey(q.After), 0)
-	page.Index, err = table.Walk(ctx, from, format.PrefixEnd([]byte{format.PrefixAudit}), func(_ *machine.View, key, value []byte) (bool, error) {
+	page.Index, err = table.Walk(ctx, from, format.PrefixEnd([]byte{format.PrefixAudit}), func(_ *fsm.View, key, value []byte) (bool, error) {
 		if !bytes.Contains(value, action) { // much faster than decoding the entry
 			return true, nil
 		}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/holdfastdb/holdfast/fsm/machine"
+	"github.com/holdfastdb/holdfast/fsm"
 	. "github.com/holdfastdb/holdfast/service/servicetest"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -41,7 +41,7 @@ func TestListAudit_OrderAndFilters(t *testing.T) {
 }
 
 func TestAudit_OldEntriesExpire(t *testing.T) {
-	l := NewLog(t, 1).Limited(func(n *machine.Limits) { n.Audits = 3 })
+	l := NewLog(t, 1).Limited(func(n *fsm.Limits) { n.Audits = 3 })
 	m := l.Members[0]
 	for i := range 5 {
 		m.MustAudit(session.AuditEntry{Action: "session.end", Target: fmt.Sprint(i)})

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/service"
 	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/snapshot"
@@ -196,7 +196,7 @@ func (r *restorer) progress(ctx context.Context) (at format.RestoreState, err er
 		at, err = format.DecodeRestore(raw)
 	}
 	if err == nil && at.ID != r.id {
-		err = machine.ErrOtherRestore
+		err = fsm.ErrOtherRestore
 	}
 	return at, err
 }

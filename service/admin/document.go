@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"context"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/service"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -48,7 +48,7 @@ func (s *Admin) Documents(ctx context.Context, prefix string, at session.Consist
 		return nil, err
 	}
 	from := format.DocumentKey(prefix)
-	_, err = table.Walk(ctx, from, format.PrefixEnd(from), func(_ *machine.View, key, value []byte) (bool, error) {
+	_, err = table.Walk(ctx, from, format.PrefixEnd(from), func(_ *fsm.View, key, value []byte) (bool, error) {
 		d, err := format.DecodeDocument(string(key[1:]), bytes.Clone(value))
 		all = append(all, d)
 		return true, err

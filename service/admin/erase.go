@@ -11,8 +11,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -226,7 +226,7 @@ func (all *erasure) findTaken(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	_, err = table.Walk(ctx, []byte{format.PrefixTaken}, []byte{format.PrefixTaken + 1}, func(_ *machine.View, key, value []byte) (bool, error) {
+	_, err = table.Walk(ctx, []byte{format.PrefixTaken}, []byte{format.PrefixTaken + 1}, func(_ *fsm.View, key, value []byte) (bool, error) {
 		taken, err := format.DecodeItem(value)
 		if err != nil {
 			return false, err
@@ -259,7 +259,7 @@ func (e *eraser) removeEnded(ctx context.Context) error {
 	}
 	var keys [][]byte
 	prefix := format.UserPrefix(e.UserID)
-	_, err = table.Walk(ctx, prefix, format.PrefixEnd(prefix), func(v *machine.View, key, _ []byte) (bool, error) {
+	_, err = table.Walk(ctx, prefix, format.PrefixEnd(prefix), func(v *fsm.View, key, _ []byte) (bool, error) {
 		rec, _, err := v.CountedSession(format.TailComplement(key))
 		if err == nil && e.Person().Has(&rec.Session) {
 			keys = append(keys, format.SessionKey(rec.ID))
@@ -313,7 +313,7 @@ func (all *erasure) pendingOperation(ctx context.Context) (number uint64, err er
 	if err != nil {
 		return 0, err
 	}
-	err = table.View(func(v *machine.View) error {
+	err = table.View(func(v *fsm.View) error {
 		for _, o := range v.Ops.All() {
 			for _, e := range changing {
 				if o.Kind != format.OperationReserve && o.User == e.UserID || slices.Contains(e.Owners, o.Owner) {
@@ -388,10 +388,10 @@ func (all *erasure) findListed(ctx context.Context) error {
 		return err
 	}
 	var floor []byte
-	if err := table.View(func(v *machine.View) error { floor = format.EventKey(v.Meta.EventFloor); return nil }); err != nil {
+	if err := table.View(func(v *fsm.View) error { floor = format.EventKey(v.Meta.EventFloor); return nil }); err != nil {
 		return err
 	}
-	_, err = table.Walk(ctx, floor, []byte{format.PrefixEvent + 1}, func(_ *machine.View, key, value []byte) (bool, error) {
+	_, err = table.Walk(ctx, floor, []byte{format.PrefixEvent + 1}, func(_ *fsm.View, key, value []byte) (bool, error) {
 		e := all.byUser[format.EventUser(value)]
 		if e == nil || e.following == nil {
 			return true, nil

@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/service/admin"
 	. "github.com/holdfastdb/holdfast/service/servicetest"
@@ -43,7 +43,7 @@ func TestEraseUser_LeavesOnlyTheLogout(t *testing.T) {
 				t.Errorf("%+v", got)
 			}
 			must.Get(m.DeleteItem(t.Context(), session.WriteItem{Actor: Service(), Name: others}))(t)
-			must.Do(t, m.Machine.View(func(v *machine.View) error {
+			must.Do(t, m.Machine.View(func(v *fsm.View) error {
 				return v.Scan([]byte{0}, nil, func(key, value []byte) bool {
 					pair := string(key) + string(value)
 					if key[0] != format.PrefixAccount && key[0] != format.PrefixNotBefore && (strings.Contains(pair, user) || strings.Contains(pair, "pk-4711")) {

@@ -3,8 +3,8 @@ package admin
 import (
 	"context"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -29,7 +29,7 @@ func (s *Admin) ownedNamespaces(ctx context.Context, owner string, at session.Co
 	}
 	for _, namespace := range names {
 		prefix := format.OwnerKey(owner, format.ItemName(namespace, ""))
-		_, err := table.Walk(ctx, prefix, format.PrefixEnd(prefix), func(v *machine.View, key, _ []byte) (bool, error) {
+		_, err := table.Walk(ctx, prefix, format.PrefixEnd(prefix), func(v *fsm.View, key, _ []byte) (bool, error) {
 			item, there, err := v.Item(namespace, string(key[len(prefix):]))
 			live := there && item.LiveAt(table.Now) && wanted(item.Session)
 			if live {
@@ -59,7 +59,7 @@ func (s *Admin) Stores(ctx context.Context, at session.Consistency) (stores []se
 	}
 	for _, namespace := range names {
 		prefix, read := format.ItemKey(format.ItemName(namespace, "")), 0
-		_, err := table.Walk(ctx, prefix, format.PrefixEnd(prefix), func(v *machine.View, _, value []byte) (bool, error) {
+		_, err := table.Walk(ctx, prefix, format.PrefixEnd(prefix), func(v *fsm.View, _, value []byte) (bool, error) {
 			item, there, err := v.DecodeItem(namespace, value)
 			read++
 			if !there || item.Session.IsZero() {

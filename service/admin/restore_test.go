@@ -348,7 +348,7 @@ func TestRestore_SurvivesElections(t *testing.T) {
 	}
 }
 
-// Without a leader, a restore must fail before machine.restoreGivenUp is over, because after that
+// Without a leader, a restore must fail before fsm.restoreGivenUp is over, because after that
 // another restore may replace it.
 func TestRestore_GivesUpWithoutLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -461,7 +461,7 @@ func TestRestore_BadChunkChangesNothing(t *testing.T) {
 }
 
 // An unfinished restore can be replaced by a restore of another archive, but only after
-// it has made no progress for machine.restoreGivenUp. Its remaining chunks are then rejected.
+// it has made no progress for fsm.restoreGivenUp. Its remaining chunks are then rejected.
 // After an unfinished restore with sessions=all has inserted sessions, the same archive
 // can be restored only with sessions=all, so that the missing sessions are inserted too.
 func TestRestore_LatestWins(t *testing.T) {

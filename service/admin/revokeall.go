@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/service"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -113,7 +113,7 @@ func isBookkeeping(namespace string, all []string) bool {
 // also a login from before the store named its users. Even after ctx has ended, it reads enough for a small namespace.
 func hasUnlinkedItem(ctx context.Context, table service.Table, namespace string) (unlinked bool, err error) {
 	prefix := format.ItemKey(format.ItemName(namespace, ""))
-	_, err = table.Walk(ctx, prefix, format.PrefixEnd(prefix), func(v *machine.View, _, value []byte) (bool, error) {
+	_, err = table.Walk(ctx, prefix, format.PrefixEnd(prefix), func(v *fsm.View, _, value []byte) (bool, error) {
 		item, there, err := v.Seen.Item(namespace, value) // unlike DecodeItem, this doesn't look up each linked session
 		unlinked = there && item.LiveAt(table.Now) && item.Session.IsZero()
 		return !unlinked, err
@@ -130,7 +130,7 @@ func countSelected(ctx context.Context, table service.Table, of session.Selectio
 		}
 	}
 	prefix := (&format.Scope{Mass: true, Selection: of}).Index()
-	_, err = table.Walk(ctx, prefix, format.PrefixEnd(prefix), func(v *machine.View, key, value []byte) (_ bool, err error) {
+	_, err = table.Walk(ctx, prefix, format.PrefixEnd(prefix), func(v *fsm.View, key, value []byte) (_ bool, err error) {
 		var rec format.SessionRecord
 		var there bool
 		if of.TenantID == "" {
@@ -153,7 +153,7 @@ const manySessions = 10_000
 func namespaces(table service.Table, prefix []byte, limit int) (names []string, err error) {
 	for from, found := prefix, true; found && len(names) < limit && err == nil; {
 		found = false
-		err = table.View(func(v *machine.View) error {
+		err = table.View(func(v *fsm.View) error {
 			return v.Scan(from, format.PrefixEnd(prefix), func(key, _ []byte) bool {
 				var name session.ItemName
 				if name, found = format.ParseItemName(key[len(prefix)-1:]); found {

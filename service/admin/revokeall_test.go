@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	. "github.com/holdfastdb/holdfast/service/servicetest"
 	"github.com/holdfastdb/holdfast/session"
@@ -119,7 +119,7 @@ func TestRevokeAll_EndsImpersonationsInOtherTenants(t *testing.T) {
 func TestRevokeAll_KeepsEarlierEvents(t *testing.T) {
 	const users = 10
 	m := NewDeferringMember(t, func(c *Config) { c.MaxEvents = users })
-	m.Log.Limited(func(l *machine.Limits) { l.OldHistory = 0 })
+	m.Log.Limited(func(l *fsm.Limits) { l.OldHistory = 0 })
 	for i := range users {
 		m.CreateIn("", fmt.Sprint("user", i))
 	}

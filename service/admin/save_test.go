@@ -9,8 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	. "github.com/holdfastdb/holdfast/service/servicetest"
 	"github.com/holdfastdb/holdfast/session"
@@ -100,13 +100,13 @@ func TestSave_EndsWithContext(t *testing.T) {
 func TestSave_RejectsDamagedTable(t *testing.T) {
 	table := must.Get(storage.Open(t.TempDir()+"/t.db", storage.Options{InitialMmapSize: 1 << 20}))(t)
 	defer table.Close()
-	m := must.Get(machine.Open(table))(t)
+	m := must.Get(fsm.Open(table))(t)
 	m.Begin(1, 1, int64(Midnight), Cluster)
 	var stray storage.Batch
 	stray.Put(format.UserKey("alice", Fixed[session.ID](1)), format.IndexValue)
 	table.Write(&stray)
 	table.Advance(2, 1)
-	if _, err := m.Save(t.Context(), new(bytes.Buffer)); !errors.Is(err, machine.ErrStateHash) {
+	if _, err := m.Save(t.Context(), new(bytes.Buffer)); !errors.Is(err, fsm.ErrStateHash) {
 		t.Errorf("saved with %v", err)
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/service"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -271,7 +271,7 @@ func (d *feed) deliverPage(table service.Reader) (more bool, err error) {
 	}
 	// The lock is held while events are read. New subscribers and the readers of the queues
 	// wait meanwhile.
-	atOnce := func(_ context.Context, read func(*machine.View) error) error { return table.View(read) }
+	atOnce := func(_ context.Context, read func(*fsm.View) error) error { return table.View(read) }
 	page, err := readEvents(context.Background(), atOnce, &session.ListEvents{After: d.delivered, Limit: feedBatch})
 	if err != nil {
 		return false, err

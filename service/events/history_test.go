@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/service/events"
 	. "github.com/holdfastdb/holdfast/service/servicetest"
@@ -59,7 +59,7 @@ func TestHistory_RecordsDevices(t *testing.T) {
 }
 
 func TestHistory_OutlastsOtherEvents(t *testing.T) {
-	l := NewLog(t, 2, func(c *Config) { c.MaxEvents = 3 }).Deferring(DirectSessions).Limited(func(n *machine.Limits) { n.OldHistory = 2 })
+	l := NewLog(t, 2, func(c *Config) { c.MaxEvents = 3 }).Deferring(DirectSessions).Limited(func(n *fsm.Limits) { n.OldHistory = 2 })
 	m := l.Members[0]
 	sweep := func() {
 		t.Helper()

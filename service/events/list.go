@@ -6,8 +6,8 @@ import (
 	"context"
 	"math"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/service"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -54,10 +54,10 @@ func (s *Events) Event(id session.EventID) (*session.Event, error) {
 }
 
 // readEvents reads a page of events from the current state of this node.
-func readEvents(ctx context.Context, view func(context.Context, func(*machine.View) error) error, q *session.ListEvents) (session.EventPage, error) {
+func readEvents(ctx context.Context, view func(context.Context, func(*fsm.View) error) error, q *session.ListEvents) (session.EventPage, error) {
 	page := session.EventPage{Next: q.After, More: true}
 	for read := 0; page.More && len(page.Events) < q.Limit && read < maxEventsRead; read += eventBatch {
-		err := view(ctx, func(v *machine.View) error { return readEventBatch(ctx, v, q, &page) })
+		err := view(ctx, func(v *fsm.View) error { return readEventBatch(ctx, v, q, &page) })
 		if err != nil {
 			return session.EventPage{}, err
 		}
@@ -70,7 +70,7 @@ func readEvents(ctx context.Context, view func(context.Context, func(*machine.Vi
 
 // readEventBatch adds matching events to the page. It sets page.More if there may be further
 // ones.
-func readEventBatch(ctx context.Context, v *machine.View, q *session.ListEvents, page *session.EventPage) error {
+func readEventBatch(ctx context.Context, v *fsm.View, q *session.ListEvents, page *session.EventPage) error {
 	if page.Index.IsZero() {
 		page.Index = v.Index // index of the first batch, because later batches may be newer
 	}

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	. "github.com/holdfastdb/holdfast/service/servicetest"
 	"github.com/holdfastdb/holdfast/session"
@@ -150,7 +150,7 @@ func TestItems_RetryGetsFirstResult(t *testing.T) {
 		}
 		m.Count("m", 1, time.Hour)
 	}
-	// The request can be repeated until machine.takenKept has passed.
+	// The request can be repeated until fsm.takenKept has passed.
 	l.Advance(TakenKept - time.Millisecond)
 	must.Get(m.Sweep(ctx))(t)
 	must.Get(m.TakeItem(ctx, take))(t)
@@ -165,7 +165,7 @@ func TestItems_RetryGetsFirstResult(t *testing.T) {
 
 func TestTakeItem_CopiesAreBounded(t *testing.T) {
 	const most, size = 1 << 20, 1 << 10 // a sweep deletes 50 copies, a small part of all
-	l := NewLog(t, 1).Limited(func(n *machine.Limits) { n.TakenBytes = most })
+	l := NewLog(t, 1).Limited(func(n *fsm.Limits) { n.TakenBytes = most })
 	m := l.Members[0]
 	value := strings.Repeat("x", size)
 	body := &format.ItemBody{Namespace: "sess", Key: "a", Value: []byte(value), TTLMillis: 60_000}
@@ -193,7 +193,7 @@ func TestTakeItem_CopiesAreBounded(t *testing.T) {
 
 func TestDeleteItems_TooLargeInOldLogDeletesNothing(t *testing.T) {
 	const most = 8 * session.SmallItemBytes
-	l := NewLog(t, 1, AtLevel(format.LevelItems)).Limited(func(n *machine.Limits) { n.OwnerBytes = most })
+	l := NewLog(t, 1, AtLevel(format.LevelItems)).Limited(func(n *fsm.Limits) { n.OwnerBytes = most })
 	m := l.Members[0]
 	body := &format.ItemBody{Namespace: "sess", Owner: "alice", Value: bytes.Repeat([]byte{1}, session.SmallItemBytes), TTLMillis: 60_000}
 	items := most/session.SmallItemBytes + 1

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	. "github.com/holdfastdb/holdfast/service/servicetest"
 	"github.com/holdfastdb/holdfast/session"
@@ -221,7 +221,7 @@ func (l *busyLog) ProposeAll(ctx context.Context, commands [][]byte) (replies []
 }
 
 func TestPutItems_RetriesAfterFullEntry(t *testing.T) {
-	l := NewLog(t, 1).Limited(func(of *machine.Limits) { of.ValueWork = 10_000 })
+	l := NewLog(t, 1).Limited(func(of *fsm.Limits) { of.ValueWork = 10_000 })
 	m := l.Members[0]
 	m.Put("a", strings.Repeat("x", session.MaxItemBytes))
 	m.Put("b", strings.Repeat("x", session.MaxItemBytes))

@@ -6,8 +6,8 @@ import (
 	"context"
 	"errors"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/service"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -60,9 +60,9 @@ func (s *Items) VisitItem(
 }
 
 // peekItem reads this node's copy of an item. Its value may be in the table's memory, so the result has what "keep" returns instead.
-func peekItem(table service.Reader, name session.ItemName, keep func(value []byte, borrowed bool) ([]byte, error)) (is format.ItemRecord, there bool, seen machine.Seen, err error) {
+func peekItem(table service.Reader, name session.ItemName, keep func(value []byte, borrowed bool) ([]byte, error)) (is format.ItemRecord, there bool, seen fsm.Seen, err error) {
 	key := format.ItemKey(format.ItemName(name.Namespace, name.Key))
-	err = table.PeekAll([][]byte{key}, func(_ int, at *machine.Seen, raw []byte, borrowed bool) (err error) {
+	err = table.PeekAll([][]byte{key}, func(_ int, at *fsm.Seen, raw []byte, borrowed bool) (err error) {
 		there, seen = false, *at
 		if raw != nil {
 			is, there, err = seen.Item(name.Namespace, raw)
@@ -90,7 +90,7 @@ func (s *Items) peekWithoutValue(name session.ItemName) (is format.ItemRecord, t
 
 // viewItem reads an item and its session from one state.
 func viewItem(table service.Table, name session.ItemName) (is format.ItemRecord, there bool, at session.Index, err error) {
-	err = table.View(func(v *machine.View) (err error) {
+	err = table.View(func(v *fsm.View) (err error) {
 		at = v.Index
 		is, there, err = v.Item(name.Namespace, name.Key)
 		return err
@@ -130,7 +130,7 @@ func (s *Items) listItems(ctx context.Context, l session.ListItems) (session.Ite
 	var size int
 	var own string // the last key that was read
 	var cut bool
-	page.Index, cut, err = table.Search(ctx, from, format.PrefixEnd(prefix), func(v *machine.View, key, value []byte) (bool, error) {
+	page.Index, cut, err = table.Search(ctx, from, format.PrefixEnd(prefix), func(v *fsm.View, key, value []byte) (bool, error) {
 		if len(page.Keys) == limit || size >= pageBytes {
 			page.Next = own
 			return false, nil

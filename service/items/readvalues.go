@@ -9,8 +9,8 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/service"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -91,7 +91,7 @@ func lookupValues(ctx context.Context, table service.Table, namespace string, ke
 		expired    session.Time
 		noRoom     bool // the remaining values are only measured, so that the read waits once, and not if it's too large anyway
 	}
-	err = table.PeekAll(keys, func(i int, seen *machine.Seen, raw []byte, borrowed bool) error {
+	err = table.PeekAll(keys, func(i int, seen *fsm.Seen, raw []byte, borrowed bool) error {
 		if i == 0 {
 			sum.size, sum.live, sum.expired, sum.noRoom = 0, 0, 0, false
 		}
@@ -170,7 +170,7 @@ func (s *Items) ScanValues(ctx context.Context, r session.ScanValues) (session.V
 	var last uint64 // cursor of the previous key
 	count, deleted := 0, 0
 	from := binary.BigEndian.AppendUint32(prefix[:len(prefix):len(prefix)], uint32(r.Cursor))
-	_, err = table.Walk(ctx, from, format.PrefixEnd(prefix), func(v *machine.View, key, value []byte) (bool, error) {
+	_, err = table.Walk(ctx, from, format.PrefixEnd(prefix), func(v *fsm.View, key, value []byte) (bool, error) {
 		own := session.BlindedKey(key[len(prefix):])
 		cursor := max(uint64(binary.BigEndian.Uint32(own[:])), 1) // 0 means the beginning and the end
 		if (count >= limit || deleted >= maxScanDeleted) && cursor != last {

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"strconv"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/service"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -202,7 +202,7 @@ func (s *Items) CountItems(ctx context.Context, namespace, owner string) (n uint
 		return 0, err
 	}
 	prefix := format.OwnerKey(owner, format.ItemName(namespace, ""))
-	_, err = table.Walk(ctx, prefix, format.PrefixEnd(prefix), func(v *machine.View, key, _ []byte) (bool, error) {
+	_, err = table.Walk(ctx, prefix, format.PrefixEnd(prefix), func(v *fsm.View, key, _ []byte) (bool, error) {
 		is, there, err := v.Item(namespace, string(key[len(prefix):]))
 		if there && is.LiveAt(table.Now) {
 			n++
@@ -268,7 +268,7 @@ func setItem(b *format.ItemBody, c *session.WriteItem) {
 // repeated command does not contain the expiry, so itemView reads the current one. The
 // expiry is zero if the item no longer exists.
 func (s *Items) itemView(ctx context.Context, p *format.Reply, name session.ItemName) (v session.ItemView, err error) {
-	raw, seen := p.Record, machine.Seen{}
+	raw, seen := p.Record, fsm.Seen{}
 	if raw == nil {
 		if raw, seen, err = s.getAt(ctx, format.ItemKey(format.ItemName(name.Namespace, name.Key)), p.Index); err != nil {
 			return session.ItemView{}, err
@@ -291,10 +291,10 @@ func (s *Items) itemView(ctx context.Context, p *format.Reply, name session.Item
 // getAt waits until this node has applied the log entry with the given index, and then
 // reads a value. It returns nil if the key does not exist. The caller's command has already
 // taken effect, so getAt never returns an error that would tell the client the opposite.
-func (s *Items) getAt(ctx context.Context, key []byte, index uint64) ([]byte, machine.Seen, error) {
+func (s *Items) getAt(ctx context.Context, key []byte, index uint64) ([]byte, fsm.Seen, error) {
 	table, err := s.core.Read(ctx, session.Consistency{AtLeast: s.core.IndexAt(index)})
 	if err != nil {
-		return nil, machine.Seen{}, session.ErrOutcomeUnknown
+		return nil, fsm.Seen{}, session.ErrOutcomeUnknown
 	}
 	raw, _, seen, err := table.Get(key)
 	return raw, seen, err

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/service/items"
 	. "github.com/holdfastdb/holdfast/service/servicetest"
@@ -196,7 +196,7 @@ func TestChangeValues_OverLimitWritesNothing(t *testing.T) {
 }
 
 func TestChangeValues_WorkPerEntryIsBounded(t *testing.T) {
-	l := NewValueLog(t).Limited(func(of *machine.Limits) { of.ValueWork = 10_000 })
+	l := NewValueLog(t).Limited(func(of *fsm.Limits) { of.ValueWork = 10_000 })
 	m := l.Members[0]
 	for i := range 4 {
 		m.Change(SetOp(fmt.Sprint(i), strings.Repeat("x", 2800), 0))
@@ -241,7 +241,7 @@ func (l *busyLog) Propose(ctx context.Context, command []byte) (reply []byte, in
 }
 
 func TestChangeValues_RetriesAfterFullEntry(t *testing.T) {
-	l := NewValueLog(t).Limited(func(of *machine.Limits) { of.ValueWork = 10_000 })
+	l := NewValueLog(t).Limited(func(of *fsm.Limits) { of.ValueWork = 10_000 })
 	m := l.Members[0]
 	m.Change(SetOp("large", strings.Repeat("x", 5000), 0), SetOp("n", "1", 0))
 	blinder := must.Get(m.Blinder())(t)

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -48,7 +48,7 @@ func (m *Member) Erase(t *testing.T, c session.EraseUser) session.Erased {
 
 // Stores reports whether the table has a text.
 func (m *Member) Stores(t *testing.T, text string) (found bool) {
-	must.Do(t, m.Machine.View(func(v *machine.View) error {
+	must.Do(t, m.Machine.View(func(v *fsm.View) error {
 		return v.Scan([]byte{0}, nil, func(key, value []byte) bool {
 			found = strings.Contains(string(key)+string(value), text)
 			return !found

@@ -5,20 +5,20 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 // CheckMachine checks the invariants of the state between two entries.
-func CheckMachine(t Tester, m *machine.Machine) {
+func CheckMachine(t Tester, m *fsm.Machine) {
 	t.Helper()
 	if err := m.Check(); err != nil {
 		t.Errorf("%v", err)
 	}
 	c := census{Tester: t, m: m, pairs: map[string][]byte{}, live: map[string]uint64{}, ended: map[string]uint64{}, pools: map[format.Pool]format.Tally{}, indexes: map[string]bool{}, versions: map[uint64]bool{}, values: map[string]uint64{}, history: map[string]session.EventID{}}
-	must.Do(t, m.View(func(v *machine.View) error {
+	must.Do(t, m.View(func(v *fsm.View) error {
 		c.ops = v.Ops
 		return v.Scan([]byte{0}, nil, func(key, value []byte) bool {
 			c.pairs[string(key)] = bytes.Clone(value)
@@ -44,7 +44,7 @@ func CheckMachine(t Tester, m *machine.Machine) {
 // machine stores.
 type census struct {
 	Tester
-	m     *machine.Machine
+	m     *fsm.Machine
 	pairs map[string][]byte
 	meta  format.Meta        // the counts that the table holds
 	ops   *format.Operations // pending bulk changes

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -134,7 +134,7 @@ func (m *Member) Meta() format.Meta {
 // Pending returns the pending bulk changes.
 func (m *Member) Pending() (all *format.Operations) {
 	m.Log.T.Helper()
-	must.Do(m.Log.T, m.Machine.View(func(v *machine.View) error { all = v.Ops; return nil }))
+	must.Do(m.Log.T, m.Machine.View(func(v *fsm.View) error { all = v.Ops; return nil }))
 	return all
 }
 

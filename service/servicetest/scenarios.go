@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/snapshot"
@@ -114,19 +114,19 @@ func (l *Log) Crowd(user string, n int, idle time.Duration, auth session.Auth) {
 	}
 }
 
-// FewUnswept replaces machine.maxUnswept in some tests, so that few expired sessions exceed it.
+// FewUnswept replaces fsm.maxUnswept in some tests, so that few expired sessions exceed it.
 const FewUnswept = 200
 
 // ReadingFewUnswept lowers the number of expired sessions that one entry reads.
 func (l *Log) ReadingFewUnswept() *Log {
-	return l.Limited(func(n *machine.Limits) { n.Unswept = FewUnswept })
+	return l.Limited(func(n *fsm.Limits) { n.Unswept = FewUnswept })
 }
 
 // NewTestMachine returns an empty machine without a log.
-func NewTestMachine(t testing.TB) *machine.Machine {
+func NewTestMachine(t testing.TB) *fsm.Machine {
 	t.Helper()
 	table := must.Get(storage.Open(t.TempDir()+"/t.db", storage.Options{InitialMmapSize: 1 << 20}))(t)
-	m := must.Get(machine.Open(table))(t)
+	m := must.Get(fsm.Open(table))(t)
 	t.Cleanup(func() {
 		CheckMachine(t, m)
 		if err := table.Close(); err != nil {

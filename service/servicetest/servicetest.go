@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/service"
 	"github.com/holdfastdb/holdfast/service/admin"
@@ -69,7 +69,7 @@ type Log struct {
 	Members []*Member
 	Clock   func() session.Time
 	Now     session.Time // the log's time, unless a test replaces the function "clock"
-	lowered []func(*machine.Limits)
+	lowered []func(*fsm.Limits)
 
 	// Faults that a test can cause.
 	Leaderless    bool
@@ -104,7 +104,7 @@ type Member struct {
 	Log      *Log
 	Path     string
 	Table    *storage.Table
-	Machine  *machine.Machine
+	Machine  *fsm.Machine
 
 	Behind  bool          // applies new entries only when a read waits for them
 	Stale   bool          // cannot tell whether it is up to date, so every read needs the leader
@@ -221,10 +221,10 @@ func (l *Log) Advance(d time.Duration) {
 // count as an outage.
 func (l *Log) AdvanceHealthy(d time.Duration) {
 	l.T.Helper()
-	for d > machine.GraceTick && l.Members[0].Machine.GraceTickDue(l.Now.Add(machine.GraceTick)) {
-		l.Advance(machine.GraceTick)
+	for d > fsm.GraceTick && l.Members[0].Machine.GraceTickDue(l.Now.Add(fsm.GraceTick)) {
+		l.Advance(fsm.GraceTick)
 		l.Tick()
-		d -= machine.GraceTick
+		d -= fsm.GraceTick
 	}
 	l.Advance(d)
 }
@@ -262,11 +262,11 @@ func (l *Log) Entry(commands ...[]byte) []format.Reply {
 // Deferring sets how many sessions and items one entry may rewrite. Larger changes take several entries.
 func (l *Log) Deferring(budget uint64) *Log {
 	l.T.Helper()
-	return l.Limited(func(n *machine.Limits) { n.Rewrites = budget })
+	return l.Limited(func(n *fsm.Limits) { n.Rewrites = budget })
 }
 
 // Limited lowers limits of all machines.
-func (l *Log) Limited(lower func(*machine.Limits)) *Log {
+func (l *Log) Limited(lower func(*fsm.Limits)) *Log {
 	l.lowered = append(l.lowered, lower)
 	for _, m := range l.Members {
 		lower(&m.Machine.Limits)
@@ -291,7 +291,7 @@ func Quiet() storage.Options {
 func (m *Member) Open() {
 	m.Log.T.Helper()
 	m.Table = must.Get(storage.Open(m.Path, Quiet()))(m.Log.T)
-	m.Machine = must.Get(machine.Open(m.Table))(m.Log.T)
+	m.Machine = must.Get(fsm.Open(m.Table))(m.Log.T)
 	WatchRejections(m.Log.T, m.Machine)
 	for _, lower := range m.Log.lowered {
 		lower(&m.Machine.Limits)

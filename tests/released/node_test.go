@@ -14,7 +14,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cluster"
 	"github.com/holdfastdb/holdfast/cluster/wire/simnet"
-	"github.com/holdfastdb/holdfast/fsm/machine"
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/service"
 	"github.com/holdfastdb/holdfast/service/features"
@@ -33,7 +33,7 @@ type node struct {
 
 // witness wraps a state machine and records the state hash after each applied entry.
 type witness struct {
-	*machine.Machine
+	*fsm.Machine
 	mu     sync.Mutex
 	hashes map[uint64]uint64 // by index
 }
@@ -110,7 +110,7 @@ func (n *node) open(dir string, c cluster.Config) (err error) {
 	if n.table, err = storage.Open(filepath.Join(dir, "table.db"), storage.Options{}); err != nil {
 		return err
 	}
-	machine, err := machine.Open(n.table)
+	machine, err := fsm.Open(n.table)
 	if err != nil {
 		return err
 	}

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cluster"
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/service"
 	"github.com/holdfastdb/holdfast/service/features"
 	"github.com/holdfastdb/holdfast/session"
@@ -46,7 +46,7 @@ type node struct {
 type process struct {
 	disk     *tableDisk
 	table    *storage.Table
-	machine  *machine.Machine
+	machine  *fsm.Machine
 	node     *cluster.Node
 	sessions *service.Sessions
 	features *features.All
@@ -153,7 +153,7 @@ func (l *process) open(n *node, dir string, log *logDisk) (err error) {
 	if l.table, err = storage.Open(filepath.Join(dir, "table.db"), n.tableOptions(l.disk)); err != nil {
 		return err
 	}
-	if l.machine, err = machine.Open(l.table); err != nil {
+	if l.machine, err = fsm.Open(l.table); err != nil {
 		return err
 	}
 	w := n.world

@@ -6,13 +6,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfastdb/holdfast/fsm/machine"
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
 )
 
 // recordingMachine wraps a node's state machine and records its state hash after each applied entry.
 type recordingMachine struct {
-	*machine.Machine
+	*fsm.Machine
 	node *node
 	disk *tableDisk
 }

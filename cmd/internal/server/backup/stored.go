@@ -10,7 +10,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cmd/internal/server/peers"
-	"github.com/holdfastdb/holdfast/fsm/machine"
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -20,8 +20,8 @@ const listTimeout = 2 * time.Second
 // Stored implements operator.StoredArchives: it asks the members, also this node, for what each of them has.
 type Stored struct {
 	Cluster peers.Cluster
-	NodeID  string           // of this node
-	Table   *machine.Machine // read locally, because backups must be listed without a leader
+	NodeID  string       // of this node
+	Table   *fsm.Machine // read locally, because backups must be listed without a leader
 }
 
 // Handle lets members ask this node about its archives. The schedule may be nil.
@@ -51,7 +51,7 @@ func (a Stored) List(ctx context.Context) (operator.ArchiveList, error) {
 		reports = append(reports, report)
 	}
 	list := mergeArchives(reports)
-	err := a.Table.View(func(v *machine.View) error {
+	err := a.Table.View(func(v *fsm.View) error {
 		list.Unused = v.Meta.Created == 0 && v.Meta.ItemVersion == 0
 		return nil
 	})

@@ -10,7 +10,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cluster"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
-	"github.com/holdfastdb/holdfast/fsm/machine"
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/storage"
 )
 
@@ -42,7 +42,7 @@ func WithRecovery(dir, confirmation string, use func(*cluster.Recovery) error) (
 		return err
 	}
 	defer func() { err = errors.Join(err, table.Close()) }()
-	machine, err := machine.Open(table)
+	machine, err := fsm.Open(table)
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/cluster"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/server/datadir"
-	"github.com/holdfastdb/holdfast/fsm/machine"
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/storage"
 )
@@ -57,7 +57,7 @@ const examineTimeout = 20 * time.Second
 // saveState writes a backup to w. It reads the whole table, and stops the node if it finds damage.
 func (s *Server) saveState(ctx context.Context, w io.Writer) (session.Index, error) {
 	at, err := s.features.Admin.Save(ctx, w)
-	if errors.Is(err, machine.ErrStateHash) || errors.Is(err, storage.ErrCorrupt) {
+	if errors.Is(err, fsm.ErrStateHash) || errors.Is(err, storage.ErrCorrupt) {
 		s.fail(err)
 	}
 	return at, err

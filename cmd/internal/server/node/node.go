@@ -39,7 +39,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/server/diskwatch"
 	"github.com/holdfastdb/holdfast/cmd/internal/server/problemlog"
 	"github.com/holdfastdb/holdfast/cmd/internal/server/tracing"
-	"github.com/holdfastdb/holdfast/fsm/machine"
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/service"
 	"github.com/holdfastdb/holdfast/service/features"
 	"github.com/holdfastdb/holdfast/storage"
@@ -65,7 +65,7 @@ type Server struct {
 	storage     *diskwatch.Files
 	scrubber    *diskwatch.Scrubber
 	table       *storage.Table
-	machine     *machine.Machine
+	machine     *fsm.Machine
 	schedule    *backup.Schedule // nil without --snapshot-dir
 	node        *cluster.Node
 	sessions    *service.Sessions
