@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/server/config"
+	"github.com/holdfastdb/holdfast/server/config"
 )
 
 // fatalEnds are functions that crash the process, as a bug in Go code would. The test runs each of them in a process of its

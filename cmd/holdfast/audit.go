@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/cli/sessionops"
+	"github.com/holdfastdb/holdfast/cli/sessionops"
 )
 
 func (p *program) auditVerb() *cobra.Command {

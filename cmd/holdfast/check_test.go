@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/cli/checks"
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
-	"github.com/holdfastdb/holdfast/cmd/internal/cli/checks"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )

@@ -6,10 +6,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfastdb/holdfast/api/operator"
-	"github.com/holdfastdb/holdfast/cmd/internal/cli/clusterops"
-	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
-	"github.com/holdfastdb/holdfast/cmd/internal/cli/sessionops"
-	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/cli/clusterops"
+	"github.com/holdfastdb/holdfast/cli/remote"
+	"github.com/holdfastdb/holdfast/cli/sessionops"
+	"github.com/holdfastdb/holdfast/internal/settings"
 )
 
 // memberVerb describes a command such as `holdfast cluster promote`, which changes one member of the cluster.

@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfastdb/holdfast/cluster/pki"
-	"github.com/holdfastdb/holdfast/cmd/internal/server/datadir"
-	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/internal/settings"
+	"github.com/holdfastdb/holdfast/server/datadir"
 )
 
 func (p *program) clusterKeyGroup() *cobra.Command {

@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/cli/clusterops"
-	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
-	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/cli/clusterops"
+	"github.com/holdfastdb/holdfast/cli/remote"
+	"github.com/holdfastdb/holdfast/internal/settings"
 )
 
 func (p *program) rotateVerb() *cobra.Command {

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/cli/clusterops"
-	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/cli/clusterops"
+	"github.com/holdfastdb/holdfast/internal/settings"
 )
 
 func (p *program) clusterWatchVerb() *cobra.Command {

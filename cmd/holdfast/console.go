@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
-	"github.com/holdfastdb/holdfast/cmd/internal/output"
-	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/cli/remote"
+	"github.com/holdfastdb/holdfast/internal/output"
+	"github.com/holdfastdb/holdfast/internal/settings"
 )
 
 func (p *program) consoleVerb() *cobra.Command {

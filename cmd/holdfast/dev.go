@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/cli/devcluster"
-	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/cli/devcluster"
+	"github.com/holdfastdb/holdfast/internal/settings"
 )
 
 func (p *program) devVerb() *cobra.Command {

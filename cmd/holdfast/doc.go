@@ -2,7 +2,7 @@
 // cluster, and the verbs (subcommands) with which an operator works on running
 // nodes or on the files of a stopped one.
 //
-// Each verb has a thin file of its own: it declares the flags, checks them, and calls a package below cmd/internal that
+// Each verb has a thin file of its own: it declares the flags, checks them, and calls a package below cli that
 // tests can import. To add a verb, write such a file, and add the verb to program.root in main.go.
 //
 //	main.go     the command tree and the exit codes

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cluster/pki"
-	"github.com/holdfastdb/holdfast/cmd/internal/server/node/nodetest"
 	"github.com/holdfastdb/holdfast/internal/testing/harness"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
+	"github.com/holdfastdb/holdfast/server/node/nodetest"
 )
 
 // `holdfast check`, `holdfast doctor` and `holdfast cluster watch` read metrics and JSON fields by name. Only this test

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/server/node/nodetest"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
+	"github.com/holdfastdb/holdfast/server/node/nodetest"
 )
 
 // appKey creates a service key with these limits.

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/cli/sessionops"
-	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/cli/sessionops"
+	"github.com/holdfastdb/holdfast/internal/settings"
 )
 
 // eventsGroup returns a command that can be run and also has a verb.

@@ -14,12 +14,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/server/config"
-	"github.com/holdfastdb/holdfast/cmd/internal/server/node/nodetest"
 	"github.com/holdfastdb/holdfast/internal/child"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/internal/testing/needed"
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
+	"github.com/holdfastdb/holdfast/server/config"
+	"github.com/holdfastdb/holdfast/server/node/nodetest"
 )
 
 // oneServer is a machine on which a user follows docs/one-server.md. It has its own home directory and free ports.

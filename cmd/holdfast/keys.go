@@ -15,13 +15,13 @@ import (
 
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/api/operator"
+	"github.com/holdfastdb/holdfast/cli/checks"
+	"github.com/holdfastdb/holdfast/cli/remote"
+	"github.com/holdfastdb/holdfast/cli/sessionops"
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
-	"github.com/holdfastdb/holdfast/cmd/internal/cli/checks"
-	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
-	"github.com/holdfastdb/holdfast/cmd/internal/cli/sessionops"
-	"github.com/holdfastdb/holdfast/cmd/internal/health"
-	"github.com/holdfastdb/holdfast/cmd/internal/output"
-	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/internal/output"
+	"github.com/holdfastdb/holdfast/internal/settings"
+	"github.com/holdfastdb/holdfast/server/health"
 )
 
 const keysLong = "Manages the running cluster's keys. As root on a node, you need no operator key, which is how you create\n" +

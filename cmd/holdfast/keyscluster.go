@@ -15,9 +15,9 @@ import (
 
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/api/operator"
-	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
-	"github.com/holdfastdb/holdfast/cmd/internal/output"
-	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/cli/remote"
+	"github.com/holdfastdb/holdfast/internal/output"
+	"github.com/holdfastdb/holdfast/internal/settings"
 	"github.com/holdfastdb/holdfast/session/duration"
 )
 

@@ -21,8 +21,8 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/holdfastdb/holdfast/api/auth"
-	"github.com/holdfastdb/holdfast/cmd/internal/server/config"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/server/config"
 )
 
 // loginProvider contains the examples from an identity provider's documentation. Only their hosts, audiences and client

@@ -11,9 +11,9 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/server/node/nodetest"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
+	"github.com/holdfastdb/holdfast/server/node/nodetest"
 )
 
 // Ory Hydra's logout tokens name only a sid, and it sends each only once.

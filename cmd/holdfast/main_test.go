@@ -10,9 +10,9 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/server/config"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/internal/testing/needed"
+	"github.com/holdfastdb/holdfast/server/config"
 )
 
 // programs maps names to functions. If the test binary is started under one of these names, it runs the function instead

@@ -76,7 +76,10 @@ func TestManual_SamplesMatchCommandOutput(t *testing.T) {
 // sources returns the text of all Go files that are part of the program.
 var sources = sync.OnceValues(func() (string, error) {
 	var all strings.Builder
-	for _, folder := range []string{"api", "cluster", "cmd", "fsm", "internal/child", "internal/load", "service", "session", "snapshot", "storage"} {
+	for _, folder := range []string{
+		"api", "cli", "cluster", "cmd", "fsm", "server", "service", "session", "snapshot", "storage",
+		"internal/child", "internal/lifecycle", "internal/load", "internal/output", "internal/settings",
+	} {
 		err := filepath.WalkDir("../../"+folder, func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
 				return err

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/cli/migrate"
-	"github.com/holdfastdb/holdfast/cmd/internal/output"
+	"github.com/holdfastdb/holdfast/cli/migrate"
+	"github.com/holdfastdb/holdfast/internal/output"
 )
 
 func (p *program) migrateGroup() *cobra.Command {

@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfastdb/holdfast/cluster"
-	"github.com/holdfastdb/holdfast/cmd/internal/health"
-	"github.com/holdfastdb/holdfast/cmd/internal/output"
-	"github.com/holdfastdb/holdfast/cmd/internal/server/datadir"
-	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/internal/output"
+	"github.com/holdfastdb/holdfast/internal/settings"
+	"github.com/holdfastdb/holdfast/server/datadir"
+	"github.com/holdfastdb/holdfast/server/health"
 )
 
 func (p *program) recoverVerb() *cobra.Command {

@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/cli/checks"
-	"github.com/holdfastdb/holdfast/cmd/internal/output"
+	"github.com/holdfastdb/holdfast/cli/checks"
+	"github.com/holdfastdb/holdfast/internal/output"
 )
 
 func (p *program) rescueVerb() *cobra.Command {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/server/node/nodetest"
+	"github.com/holdfastdb/holdfast/server/node/nodetest"
 )
 
 // mustSay runs a command with an API key, and returns its standard output. All of its output must have the texts.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/internal/settings"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 

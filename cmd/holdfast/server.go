@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/cli/checks"
-	"github.com/holdfastdb/holdfast/cmd/internal/server/config"
-	"github.com/holdfastdb/holdfast/cmd/internal/server/node"
-	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/cli/checks"
+	"github.com/holdfastdb/holdfast/internal/settings"
+	"github.com/holdfastdb/holdfast/server/config"
+	"github.com/holdfastdb/holdfast/server/node"
 )
 
 func (p *program) serverVerb() *cobra.Command {

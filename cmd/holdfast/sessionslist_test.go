@@ -14,9 +14,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/output"
-	"github.com/holdfastdb/holdfast/cmd/internal/server/node/nodetest"
+	"github.com/holdfastdb/holdfast/internal/output"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/server/node/nodetest"
 )
 
 // sessionsNode is a fake node that returns its sessions in pages of pageSize. At each request it records how many

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/internal/settings"
 )
 
 // otherNames maps a command to what docker, kubectl, and similar tools call it. A key is a full command, such as "cluster status", or

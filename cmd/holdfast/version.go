@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/mod/module"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/output"
-	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 	"github.com/holdfastdb/holdfast/fsm/format"
+	"github.com/holdfastdb/holdfast/internal/output"
+	"github.com/holdfastdb/holdfast/internal/settings"
 )
 
 // version and commit can be set with the linker flag -X, as in -X main.version=v1.2.3. If they are empty, holdfast shows the

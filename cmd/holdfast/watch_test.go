@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
-	"github.com/holdfastdb/holdfast/cmd/internal/server/node/nodetest"
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
+	"github.com/holdfastdb/holdfast/server/node/nodetest"
 )
 
 // watching runs `holdfast cluster watch` in the background. The returned function interrupts it and returns its exit

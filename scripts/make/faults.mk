@@ -14,7 +14,7 @@ flaky: build bin/gotestsum ## Find faults: repeat the tests of `make test` ROUND
 	@GO='$(GO)' scripts/flaky $(ROUNDS) $(ARGS)
 # testing/synctest fixes the time, but not the order of goroutines. These packages use it, and take under a second.
 FAKE_TIME := ./api/console ./api/tokens ./cluster/raftnet ./cluster/wire/simnet ./service/events \
-	./cmd/internal/lifecycle $(addprefix ./cmd/internal/server/,backup credentials diskwatch problemlog)
+	./internal/lifecycle $(addprefix ./server/,backup credentials diskwatch problemlog)
 flaky-fake-time:
 	@$(MAKE) --no-print-directory flaky ARGS='-count=70 $(FAKE_TIME)'
 
@@ -34,7 +34,7 @@ simulate-pairs: ## Find faults: in simulated clusters, lose a node after each ki
 	@cd tests/simulate && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 -run=TestPairs -trials=$(ROUNDS) -seed=$(SEED) $(ARGS)
 
 access: ## Find faults: check random requests on every route and port against a model of the access rules for FOR, beginning with seed SEED
-	@cd cmd/internal/server/accessmodel && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 -run=RandomHistories -for=$(FOR) -seed=$(SEED) $(ARGS)
+	@cd server/accessmodel && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 -run=RandomHistories -for=$(FOR) -seed=$(SEED) $(ARGS)
 
 mutants: ## Find faults: introduce faults into the code one by one, and check that a test detects each; ARGS=journal selects some
 	scripts/mutants/run $(ARGS)

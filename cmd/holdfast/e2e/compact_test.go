@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/cluster"
-	"github.com/holdfastdb/holdfast/cmd/internal/server/datadir"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/server/datadir"
 )
 
 func TestCompact_ShrinksOnlyStoppedUndamagedNode(t *testing.T) {

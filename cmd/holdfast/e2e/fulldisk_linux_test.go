@@ -8,10 +8,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/server/datadir"
 	"github.com/holdfastdb/holdfast/internal/testing/harness"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
+	"github.com/holdfastdb/holdfast/server/datadir"
 )
 
 // smallDisks mounts a small file system at the data directory of each node. Call it before the nodes are started.

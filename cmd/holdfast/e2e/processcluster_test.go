@@ -15,12 +15,12 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
-	"github.com/holdfastdb/holdfast/cmd/internal/server/node/nodetest"
 	"github.com/holdfastdb/holdfast/internal/testing/harness"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/internal/testing/needed"
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 	_ "github.com/holdfastdb/holdfast/internal/testing/uncached"
+	"github.com/holdfastdb/holdfast/server/node/nodetest"
 )
 
 // The program's exit codes.

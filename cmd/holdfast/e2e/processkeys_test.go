@@ -9,12 +9,12 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/cluster/pki"
-	"github.com/holdfastdb/holdfast/cmd/internal/server/node/nodetest"
-	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 	"github.com/holdfastdb/holdfast/internal/child"
+	"github.com/holdfastdb/holdfast/internal/settings"
 	"github.com/holdfastdb/holdfast/internal/testing/harness"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
+	"github.com/holdfastdb/holdfast/server/node/nodetest"
 )
 
 // ownKeyFiles gives every node its own copy of the cluster key file, as if each ran on its own machine.

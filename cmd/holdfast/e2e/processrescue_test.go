@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/server/datadir"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
+	"github.com/holdfastdb/holdfast/server/datadir"
 )
 
 // loseTo kills all nodes except the survivors, and deletes the data of the killed ones.

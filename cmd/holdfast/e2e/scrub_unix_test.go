@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/cluster"
-	"github.com/holdfastdb/holdfast/cmd/internal/server/datadir"
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
+	"github.com/holdfastdb/holdfast/server/datadir"
 )
 
 func TestScrub_FindsFlippedBitInRunningNode(t *testing.T) {
