@@ -1,7 +1,7 @@
 version: 2
 updates:
   - package-ecosystem: gomod
-    directories: [/, /client, /client/conformance, /deploy/helm, /scripts/bench, /scripts/release]
+    directories: [/, /client, /tests/conformance, /deploy/helm, /scripts/bench, /scripts/release]
     schedule: {interval: weekly}
     cooldown: {default-days: 7}
     groups:
@@ -11,7 +11,7 @@ updates:
 
   # After an update in /api/console/web, run `make console` and commit the result.
   - package-ecosystem: npm
-    directories: [/api/console/web, /client/js, /client/js/next/routers/16, /client/conformance/frameworks, /client/conformance/redis/express, /examples/next-django, /examples/next-shop, /scripts/lint, /scripts/site]
+    directories: [/api/console/web, /client/js, /client/js/next/routers/16, /tests/conformance/frameworks, /tests/conformance/redis/express, /examples/next-django, /examples/next-shop, /scripts/lint, /scripts/site]
     schedule: {interval: weekly}
     cooldown: {default-days: 7}
     versioning-strategy: increase-if-necessary

@@ -34,7 +34,7 @@ simulate-pairs: ## Find faults: in simulated clusters, lose a node after each ki
 	@cd tests/simulate && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 -run=TestPairs -trials=$(ROUNDS) -seed=$(SEED) $(ARGS)
 
 access: ## Find faults: check random requests on every route and port against a model of the access rules for FOR, beginning with seed SEED
-	@cd server/accessmodel && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 -run=RandomHistories -for=$(FOR) -seed=$(SEED) $(ARGS)
+	@cd tests/access && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 -run=RandomHistories -for=$(FOR) -seed=$(SEED) $(ARGS)
 
 mutants: ## Find faults: introduce faults into the code one by one, and check that a test detects each; ARGS=journal selects some
 	scripts/mutants/run $(ARGS)

@@ -27,7 +27,7 @@ IF_INSTALLED = || { test $$? = 3 && note='NOT CHECKED: the $(1) clients, which n
 quick-go:
 	@cd client && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(call QUICK,client,./...)
 quick-redis:
-	@cd client/conformance/redis && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(call QUICK,redis,./...)
+	@cd tests/conformance/redis && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(call QUICK,redis,./...)
 quick-js:
 	@cd client/js && { $(NPM_CI) && $(WITH_NODE) npx vitest run $(SHUFFLE) node/test/nodes next/test/nodes; } $(call IF_INSTALLED,JavaScript,Node.js and npm)
 quick-django:
@@ -44,20 +44,20 @@ test-bench: build ## Test one part: check the pinned costs of requests, and test
 	cd scripts/bench && $(GO) test $(GO_TEST_FLAGS) -timeout 20m .
 
 test-redis: build bin/gotestsum ## Test one part: test applications that were written for Redis against real nodes; FAILOVER_TIME=60 kills leaders for a minute
-	@cd client/conformance/redis/express && $(NPM_CI)
-	@cd client/conformance/redis && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(WITH_NODE) $(GOTESTSUM) -- $(LONG) ./...
+	@cd tests/conformance/redis/express && $(NPM_CI)
+	@cd tests/conformance/redis && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(WITH_NODE) $(GOTESTSUM) -- $(LONG) ./...
 
 # npm copies the JavaScript clients, and doesn't notice when their files change. So copy them again.
 install-frameworks test-frameworks differential: export PATH := $(HOME)/.cache/holdfast/frameworks/bin:$(PATH)
 install-frameworks: build-js
 	@scripts/ci-packages frameworks && scripts/ci-packages redis-server
-	@cd client/conformance/frameworks && $(NPM_CI) && for each in node react next; do \
-		rm -rf node_modules/@holdfast/$$each/{dist,cjs} && cp -R ../../js/$$each/{package.json,dist,cjs} node_modules/@holdfast/$$each || exit; done
+	@cd tests/conformance/frameworks && $(NPM_CI) && for each in node react next; do \
+		rm -rf node_modules/@holdfast/$$each/{dist,cjs} && cp -R ../../../client/js/$$each/{package.json,dist,cjs} node_modules/@holdfast/$$each || exit; done
 test-frameworks: build install-frameworks bin/gotestsum ## Test one part: run the same scenarios against every web framework on real nodes; ARGS='-run /Flask' selects some
 	@scripts/ci-packages browsers
-	@cd client/conformance/frameworks && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(GOTESTSUM) -- $(LONG) -count=1 . ./differential $(ARGS)
+	@cd tests/conformance/frameworks && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(GOTESTSUM) -- $(LONG) -count=1 . ./differential $(ARGS)
 differential: build install-frameworks ## Find faults: compare the framework stores with the usual ones in all generated cases; STORE=Django selects one
-	@cd client/conformance/frameworks && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout 2h -v ./differential -run '_$(STORE)' -all $(ARGS)
+	@cd tests/conformance/frameworks && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout 2h -v ./differential -run '_$(STORE)' -all $(ARGS)
 
 test-django: build ## Test one part: test the Django package against real nodes; ARGS=tests.test_sessions selects tests
 	scripts/test-django $(or $(ARGS),--exclude-tag=current)

@@ -1,4 +1,4 @@
-"""Tests the connection pool for Redis with a server that ends connections. The tests in client/conformance/redis kill nodes."""
+"""Tests the connection pool for Redis with a server that ends connections. The tests in tests/conformance/redis kill nodes."""
 
 from socketserver import StreamRequestHandler, ThreadingTCPServer
 from threading import Thread
