@@ -10,8 +10,8 @@ import (
 	"unicode"
 
 	"github.com/holdfastdb/holdfast/api"
-	"github.com/holdfastdb/holdfast/api/figures"
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
+	"github.com/holdfastdb/holdfast/service/figures"
 	"github.com/holdfastdb/holdfast/session"
 )
 

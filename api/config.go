@@ -13,11 +13,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfastdb/holdfast/api/budget"
-	"github.com/holdfastdb/holdfast/api/figures"
 	"github.com/holdfastdb/holdfast/api/forward"
 	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/api/tokens"
+	"github.com/holdfastdb/holdfast/service/figures"
 	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/session/duration"
 )

@@ -11,8 +11,8 @@ import (
 	"unicode"
 
 	"github.com/holdfastdb/holdfast/api/auth"
-	"github.com/holdfastdb/holdfast/api/device"
 	"github.com/holdfastdb/holdfast/api/internal/request"
+	"github.com/holdfastdb/holdfast/internal/device"
 	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/session/spelling"
 )

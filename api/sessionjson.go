@@ -5,8 +5,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/holdfastdb/holdfast/api/device"
 	"github.com/holdfastdb/holdfast/api/internal/request"
+	"github.com/holdfastdb/holdfast/internal/device"
 	"github.com/holdfastdb/holdfast/session"
 )
 

@@ -11,8 +11,8 @@
 //	fsm         executes committed commands. Runs on every node, with the same result.
 //	fsm/format  encodes and decodes commands, replies, keys and stored values.
 //
-// The other packages in this directory are optional features. They propose and read through Core (core.go), and this package
-// imports none of them.
+// The other packages in this directory are features, and this package imports none of them. Most propose and read through
+// Core (core.go). Webhooks and the timeline store their state in documents.
 //
 // Begin with sessions.go, which has the settings, the log as the service sees it, and opens the
 // service. The first word of most other files' names is their role:

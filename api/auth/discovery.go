@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/oauth2"
 
-	"github.com/holdfastdb/holdfast/api/httpclient"
+	"github.com/holdfastdb/holdfast/internal/httpclient"
 )
 
 const (

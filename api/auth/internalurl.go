@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfastdb/holdfast/api/httpclient"
+	"github.com/holdfastdb/holdfast/internal/httpclient"
 )
 
 // InternalURL is a second address of a login provider, at which nodes call it. Browsers use the public one, which is also in

@@ -8,7 +8,7 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
-	"github.com/holdfastdb/holdfast/api/documents"
+	"github.com/holdfastdb/holdfast/service/documents"
 	"github.com/holdfastdb/holdfast/session"
 )
 

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/auth"
-	"github.com/holdfastdb/holdfast/api/documents/documentstest"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/service/documents/documentstest"
 	"github.com/holdfastdb/holdfast/session"
 )
 

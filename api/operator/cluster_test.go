@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api"
-	"github.com/holdfastdb/holdfast/api/figures"
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 	"github.com/holdfastdb/holdfast/api/operator"
-	"github.com/holdfastdb/holdfast/api/timeline"
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
+	"github.com/holdfastdb/holdfast/service/figures"
+	"github.com/holdfastdb/holdfast/service/timeline"
 	"github.com/holdfastdb/holdfast/session"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/internal/request"
-	"github.com/holdfastdb/holdfast/api/webhooks"
+	"github.com/holdfastdb/holdfast/service/webhooks"
 	"github.com/holdfastdb/holdfast/session"
 )
 

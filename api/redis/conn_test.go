@@ -22,7 +22,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfastdb/holdfast/api/redis"
-	"github.com/holdfastdb/holdfast/api/resp"
+	"github.com/holdfastdb/holdfast/api/redis/resp"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/session"
 )

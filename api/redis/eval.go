@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/holdfastdb/holdfast/api/resp"
+	"github.com/holdfastdb/holdfast/api/redis/resp"
 )
 
 // scripts finds the scripts that the server can execute. It has no interpreter: each script is a function, which is found

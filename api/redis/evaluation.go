@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api/resp"
+	"github.com/holdfastdb/holdfast/api/redis/resp"
 	"github.com/holdfastdb/holdfast/session"
 )
 

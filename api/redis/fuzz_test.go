@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/redis"
-	"github.com/holdfastdb/holdfast/api/resp"
+	"github.com/holdfastdb/holdfast/api/redis/resp"
 )
 
 // FuzzCommands sends any bytes to an authenticated connection. Whatever they are, the server writes valid replies, and no

@@ -13,7 +13,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/api/redis"
 	"github.com/holdfastdb/holdfast/api/redis/redistest"
-	"github.com/holdfastdb/holdfast/api/resp"
+	"github.com/holdfastdb/holdfast/api/redis/resp"
 	"github.com/holdfastdb/holdfast/internal/testing/harness"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/internal/testing/needed"

@@ -1,7 +1,7 @@
 package redis
 
 import (
-	"github.com/holdfastdb/holdfast/api/resp"
+	"github.com/holdfastdb/holdfast/api/redis/resp"
 	"github.com/holdfastdb/holdfast/session"
 )
 

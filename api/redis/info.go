@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api/resp"
+	"github.com/holdfastdb/holdfast/api/redis/resp"
 )
 
 // redisVersion is the version of Redis whose commands clients may expect.

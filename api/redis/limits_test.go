@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/api/redis"
-	"github.com/holdfastdb/holdfast/api/resp"
+	"github.com/holdfastdb/holdfast/api/redis/resp"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/session"
 )

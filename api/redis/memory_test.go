@@ -14,7 +14,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/api/budget"
 	"github.com/holdfastdb/holdfast/api/redis"
-	"github.com/holdfastdb/holdfast/api/resp"
+	"github.com/holdfastdb/holdfast/api/redis/resp"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/session"
 )

@@ -3,7 +3,7 @@ package redis
 import (
 	"cmp"
 
-	"github.com/holdfastdb/holdfast/api/resp"
+	"github.com/holdfastdb/holdfast/api/redis/resp"
 	"github.com/holdfastdb/holdfast/session"
 )
 

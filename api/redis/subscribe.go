@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api/resp"
+	"github.com/holdfastdb/holdfast/api/redis/resp"
 )
 
 // subscribeCommands are for clients that want to learn of a new master: those configured for Redis Sentinel, and

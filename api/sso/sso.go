@@ -22,7 +22,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"github.com/holdfastdb/holdfast/api/auth"
-	"github.com/holdfastdb/holdfast/api/httpclient"
+	"github.com/holdfastdb/holdfast/internal/httpclient"
 	"github.com/holdfastdb/holdfast/session"
 )
 

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/operator"
-	"github.com/holdfastdb/holdfast/api/webhooks"
 	"github.com/holdfastdb/holdfast/cli/remote"
 	"github.com/holdfastdb/holdfast/internal/output"
 	"github.com/holdfastdb/holdfast/server/health"
+	"github.com/holdfastdb/holdfast/service/webhooks"
 	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/snapshot/encryption"
 	"github.com/holdfastdb/holdfast/storage/durable"

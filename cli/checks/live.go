@@ -13,8 +13,8 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/holdfastdb/holdfast/api/httpclient"
 	"github.com/holdfastdb/holdfast/cli/remote"
+	"github.com/holdfastdb/holdfast/internal/httpclient"
 	"github.com/holdfastdb/holdfast/internal/settings"
 	"github.com/holdfastdb/holdfast/server/config"
 	"github.com/holdfastdb/holdfast/server/health"

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api/webhooks"
 	"github.com/holdfastdb/holdfast/cli/remote"
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/internal/settings"
 	"github.com/holdfastdb/holdfast/server/health"
+	"github.com/holdfastdb/holdfast/service/webhooks"
 	"github.com/holdfastdb/holdfast/session"
 )
 

@@ -13,9 +13,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfastdb/holdfast/api/webhooks"
 	"github.com/holdfastdb/holdfast/cli/remote"
 	"github.com/holdfastdb/holdfast/internal/output"
+	"github.com/holdfastdb/holdfast/service/webhooks"
 )
 
 const webhooksPath = "/cluster/webhooks/"

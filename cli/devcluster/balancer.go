@@ -15,7 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api/httpclient"
+	"github.com/holdfastdb/holdfast/internal/httpclient"
 	"github.com/holdfastdb/holdfast/internal/lifecycle"
 )
 

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api/httpclient"
+	"github.com/holdfastdb/holdfast/internal/httpclient"
 	"github.com/holdfastdb/holdfast/internal/output"
 )
 

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/auth"
-	"github.com/holdfastdb/holdfast/api/httpclient"
+	"github.com/holdfastdb/holdfast/internal/httpclient"
 	"github.com/holdfastdb/holdfast/internal/output"
 	"github.com/holdfastdb/holdfast/internal/settings"
 	"github.com/holdfastdb/holdfast/session"

@@ -176,9 +176,9 @@ func limitTable(t *testing.T) string {
 		{"events", "kept for `--event-retention`, at most " + number("service", "DefaultMaxEvents")},
 		{"login histories", "kept for `--event-retention`, at most " + number("fsm", "maxOldHistory") + " events across all users, on top of the event limit"},
 		{"event streams", "`--max-streams` per node, " + number("service", "maxStreamsOfOne") + " per session or user; a client must reconnect and resume if " + number("service", "maxQueued") + " events are waiting or sending one takes over " + kept("api", "streamWriteTimeout")},
-		{"webhooks", number("api/webhooks", "MaxWebhooks") + ", with " + number("api/webhooks", "maxFailed") + " failed events each"},
+		{"webhooks", number("service/webhooks", "MaxWebhooks") + ", with " + number("service/webhooks", "maxFailed") + " failed events each"},
 		{"audit trail", "kept " + kept("session", "AuditKept") + ", at most " + number("fsm", "maxAudits") + " recent entries and as many older administrative ones; fields are truncated to " + bytes("session", "MaxAuditTextBytes") + " bytes"},
-		{"console timeline", "kept " + kept("api/timeline", "kept") + ", at most " + bytes("api/timeline", "maxRecordBytes") + " (about 600 events)"},
+		{"console timeline", "kept " + kept("service/timeline", "kept") + ", at most " + bytes("service/timeline", "maxRecordBytes") + " (about 600 events)"},
 		{"API keys", number("session", "MaxStoredKeys") + " in the cluster, " + number("api/auth", "MaxKeys") + " in a keys file"},
 		{"cluster keys", number("cluster/pki", "maxKeys")},
 	} {

@@ -5,10 +5,10 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/auth"
-	"github.com/holdfastdb/holdfast/api/documents"
 	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/internal/lifecycle"
 	"github.com/holdfastdb/holdfast/server/peers"
+	"github.com/holdfastdb/holdfast/service/documents"
 	"github.com/holdfastdb/holdfast/session"
 )
 

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api/webhooks"
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/internal/output"
+	"github.com/holdfastdb/holdfast/service/webhooks"
 )
 
 // Finding is the result of one check.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/holdfastdb/holdfast/api/webhooks"
 	"github.com/holdfastdb/holdfast/internal/output"
+	"github.com/holdfastdb/holdfast/service/webhooks"
 )
 
 // webhooksFound reports the webhooks that deliver nothing, or not everything. It returns nothing if there are no webhooks.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfastdb/holdfast/api/webhooks"
+	"github.com/holdfastdb/holdfast/service/webhooks"
 )
 
 func TestWebhooksFound_ReportsFailingWebhooks(t *testing.T) {

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/operator"
-	"github.com/holdfastdb/holdfast/api/webhooks"
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/server/health"
 	"github.com/holdfastdb/holdfast/service"
+	"github.com/holdfastdb/holdfast/service/webhooks"
 )
 
 // webhooksTimeout is how long the list of webhooks may take. It needs the leader.

@@ -6,13 +6,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api/figures"
-	"github.com/holdfastdb/holdfast/api/timeline"
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/internal/lifecycle"
 	"github.com/holdfastdb/holdfast/server/health"
 	"github.com/holdfastdb/holdfast/server/peers"
 	"github.com/holdfastdb/holdfast/service"
+	"github.com/holdfastdb/holdfast/service/figures"
+	"github.com/holdfastdb/holdfast/service/timeline"
 )
 
 // details returns what this node reports about itself to the other nodes.

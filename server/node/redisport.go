@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api/figures"
 	"github.com/holdfastdb/holdfast/api/redis"
 	"github.com/holdfastdb/holdfast/server/config"
 	"github.com/holdfastdb/holdfast/server/health"
+	"github.com/holdfastdb/holdfast/service/figures"
 	"github.com/holdfastdb/holdfast/session"
 )
 

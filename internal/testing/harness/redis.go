@@ -5,7 +5,7 @@ import (
 	"errors"
 	"net"
 
-	"github.com/holdfastdb/holdfast/api/resp"
+	"github.com/holdfastdb/holdfast/api/redis/resp"
 )
 
 // Redis is a connection to the Redis port of a node, or to redis-server.

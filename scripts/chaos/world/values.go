@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/holdfastdb/holdfast/api/resp"
+	"github.com/holdfastdb/holdfast/api/redis/resp"
 	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
 	"github.com/holdfastdb/holdfast/internal/testing/chaos/traffic"
 	"github.com/holdfastdb/holdfast/internal/testing/harness"

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api/documents/documentstest"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/service/documents/documentstest"
 	"github.com/holdfastdb/holdfast/session"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api/device"
+	"github.com/holdfastdb/holdfast/internal/device"
 	"github.com/holdfastdb/holdfast/session"
 )
 

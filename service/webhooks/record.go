@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api/documents"
+	"github.com/holdfastdb/holdfast/service/documents"
 	"github.com/holdfastdb/holdfast/session"
 )
 

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/holdfastdb/holdfast/api/documents/documentstest"
+	"github.com/holdfastdb/holdfast/service/documents/documentstest"
 	"github.com/holdfastdb/holdfast/session"
 )
 

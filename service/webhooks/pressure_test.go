@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api/documents/documentstest"
+	"github.com/holdfastdb/holdfast/service/documents/documentstest"
 	"github.com/holdfastdb/holdfast/session"
 )
 
