@@ -57,8 +57,8 @@ func upload(t *testing.T, n *Node, puts, missing int, authorization string) {
 	}
 }
 
-// takePlaces takes all places of a node for some sizes, until the returned function is called.
-func takePlaces(b *budget.Budget, kind budget.Kind, sizes ...int) (release func()) {
+// takeSlots takes all slots of a node for some sizes, until the returned function is called.
+func takeSlots(b *budget.Budget, kind budget.Kind, sizes ...int) (release func()) {
 	var shares []*budget.Share
 	for _, size := range sizes {
 		for share := (&budget.Share{Budget: b, Kind: kind}); share.Fits(size); share = (&budget.Share{Budget: b, Kind: kind}) {
@@ -87,12 +87,12 @@ func TestMemory_BurstWaitsInSockets(t *testing.T) {
 		}
 		time.Sleep(session.MaxQueueTime)
 		if received.Load() != 100 {
-			t.Errorf("only %d puts got their turn", received.Load())
+			t.Errorf("only %d puts were admitted", received.Load())
 		}
 	})
 }
 
-func TestMemory_StalledUploadsLoseTheirPlaces(t *testing.T) {
+func TestMemory_StalledUploadsLoseTheirSlots(t *testing.T) {
 	for name, c := range map[string]struct {
 		hasKey bool
 		puts   int
@@ -118,7 +118,7 @@ func TestMemory_StalledUploadsLoseTheirPlaces(t *testing.T) {
 func TestMemory_DelayedUploadMayBeRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := NewNodeInMemory(t, withBudget)
-		time.AfterFunc(time.Second, takePlaces(n.Config.Budget, budget.Saves, 50_000))
+		time.AfterFunc(time.Second, takeSlots(n.Config.Budget, budget.Saves, 50_000))
 		connection := Must(n.Connect())
 		defer connection.Close()
 		Must(fmt.Fprintf(connection, "PUT /api/items/ns/k/ HTTP/1.1\r\nHost: x\r\n%s\r\nContent-Length: 50000\r\n\r\n", Bearer(n.Service)))
@@ -158,8 +158,8 @@ func TestMemory_FullQueuesDelayOnlyLargeRequests(t *testing.T) {
 			EachProtocol(t, withBudget, func(t *testing.T, n *Node) {
 				n.Do("PUT", "/api/items/ns/owned/?owner=bob", large, Bearer(n.Service), TTL(60)).Want(201)
 				n.Do("PUT", "/api/items/ns/guest/", large[:64<<10], Bearer(n.Service), TTL(60)).Want(201)
-				takePlaces(n.Config.Budget, budget.Saves, 64<<10, 256<<10, 1<<20)
-				takePlaces(n.Config.Budget, budget.Results, 256<<10, 1<<20, 4<<20)
+				takeSlots(n.Config.Budget, budget.Saves, 64<<10, 256<<10, 1<<20)
+				takeSlots(n.Config.Budget, budget.Results, 256<<10, 1<<20, 4<<20)
 				began, index := time.Now(), n.Sessions.Index()
 				response := n.Do(c.method, c.path, c.body, Bearer(n.Service), TTL(60), cmp.Or(c.header, "Accept: */*"))
 				if response.Want(c.status).Has(c.contains); time.Since(began) != c.waits {
@@ -176,7 +176,7 @@ func TestMemory_FullQueuesDelayOnlyLargeRequests(t *testing.T) {
 func TestMemory_RequestsThatHaveWaitedSucceed(t *testing.T) {
 	EachProtocol(t, withBudget, func(t *testing.T, n *Node) {
 		value := strings.Repeat("x", 500_000)
-		time.AfterFunc(time.Second, takePlaces(n.Config.Budget, budget.Saves, len(value)))
+		time.AfterFunc(time.Second, takeSlots(n.Config.Budget, budget.Saves, len(value)))
 		n.Do("PUT", "/api/items/ns/warm/", "v", Bearer(n.Service), TTL(60)).Want(201) // HTTP/2 uses this connection for all
 		var puts sync.WaitGroup
 		for range 127 { // with the login, all streams of an HTTP/2 connection
@@ -191,14 +191,14 @@ func TestMemory_RequestsThatHaveWaitedSucceed(t *testing.T) {
 			t.Errorf("the uploads took %v", time.Since(began))
 		}
 		n.Do("PUT", "/api/items/ns/k/", value, Bearer(n.Service), TTL(60)).Want(200)
-		time.AfterFunc(time.Second, takePlaces(n.Config.Budget, budget.Results, 1<<20, 4<<20))
+		time.AfterFunc(time.Second, takeSlots(n.Config.Budget, budget.Results, 1<<20, 4<<20))
 		response := n.Do("POST", "/api/batch/", sameCalls(4, `{"method":"GET","path":"/api/items/ns/k/"}`), Bearer(n.Service)).Want(200)
 		Same(t, 4, strings.Count(string(response.Body), value))
 		Same(t, 2*time.Second, time.Since(began))
 	})
 }
 
-func TestMemory_SlowReadersLoseTheirPlaces(t *testing.T) {
+func TestMemory_SlowReadersLoseTheirSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := NewNodeInMemory(t, nil)
 		n.Do("PUT", "/api/items/ns/k/", strings.Repeat("x", 500_000), Bearer(n.Service), TTL(60)).Want(201)
@@ -281,6 +281,6 @@ func TestMemory_ErasureDoesNotWait(t *testing.T) {
 		token, _ := n.Login(`{"user_id":"ada"}`)
 		n.Do("DELETE", "/api/sessions/current/", "", Token(token))
 	}
-	takePlaces(n.Config.Budget, budget.Results, 256<<10)
+	takeSlots(n.Config.Budget, budget.Results, 256<<10)
 	n.Do("POST", "/cluster/users/erase/", `{"user_id":"ada"}`, Bearer(n.Operator)).Want(200)
 }

@@ -158,7 +158,7 @@ func TestTenantKey_CannotReachOtherTenants(t *testing.T) {
 }
 
 // Another tenant's key has created a session for u1, who may be somebody else there.
-func TestToken_CannotReachConfinedNamesake(t *testing.T) {
+func TestToken_CannotReachConfinedUserWithSameID(t *testing.T) {
 	n := newTenantNode(t, nil)
 	created := n.Do("POST", "/api/sessions/create/", `{"user_id":"u1"}`, Bearer(n.key)).Want(201)
 	confined := "/api/sessions/by-id/" + created.Text("session.id") + "/"

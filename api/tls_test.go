@@ -63,7 +63,7 @@ func TestTLS_StalledHandshakeTimesOut(t *testing.T) {
 			t.Errorf("a silent connection was kept: %v", err)
 		}
 		if a := n.Raw("GET /livez HTTP/1.1\r\nHost: x\r\n" + Closing + "\r\n"); len(a) != 1 || a[0].Status != 200 {
-			t.Errorf("its place was not given back: %+v", a)
+			t.Errorf("its slot was not given back: %+v", a)
 		}
 	})
 }

@@ -190,8 +190,8 @@ func TestConn_WaitsAtConnectionLimit(t *testing.T) {
 			Must(io.WriteString(connection, "GET /livez HTTP/1.1\r\nHost: x\r\n\r\n"))
 			return connection
 		}
-		read := func(connection net.Conn, patience time.Duration) error {
-			_ = connection.SetReadDeadline(time.Now().Add(patience))
+		read := func(connection net.Conn, timeout time.Duration) error {
+			_ = connection.SetReadDeadline(time.Now().Add(timeout))
 			_, err := connection.Read(make([]byte, 1))
 			return err
 		}

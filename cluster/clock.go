@@ -12,12 +12,12 @@ import (
 // their times, with the voters' wall clocks.
 const clockInterval = time.Minute
 
-// clockPatience limits a comparison with the wall clocks: in total, and for the remaining voters once a majority has responded.
-type clockPatience struct{ total, remaining time.Duration }
+// clockTimeouts limits a comparison with the wall clocks: in total, and for the remaining voters once a majority has responded.
+type clockTimeouts struct{ total, remaining time.Duration }
 
 var (
-	failoverPatience = clockPatience{total: 250 * time.Millisecond, remaining: 10 * time.Millisecond}
-	fullPatience     = clockPatience{total: 2 * time.Second, remaining: 250 * time.Millisecond}
+	failoverClockTimeouts = clockTimeouts{total: 250 * time.Millisecond, remaining: 10 * time.Millisecond}
+	fullClockTimeouts     = clockTimeouts{total: 2 * time.Second, remaining: 250 * time.Millisecond}
 )
 
 // logClock is this node's copy of the log's clock, from which each log entry gets its time.
@@ -138,11 +138,11 @@ func (fr *freshness) wallMedian(ctx context.Context, timeout time.Duration) (ms,
 
 // moveClock advances the log's clock to the lower median of the voters' wall clocks, and
 // reports whether a majority and all voters have responded.
-func (fr *freshness) moveClock(ctx context.Context, patience clockPatience) (majority, all bool) {
-	ctx, cancel := context.WithTimeout(ctx, fr.cfg.scaled(patience.total))
+func (fr *freshness) moveClock(ctx context.Context, timeouts clockTimeouts) (majority, all bool) {
+	ctx, cancel := context.WithTimeout(ctx, fr.cfg.scaled(timeouts.total))
 	defer cancel()
 	before := fr.clock.now()
-	median, latest, all := fr.wallMedian(ctx, fr.cfg.scaled(patience.remaining))
+	median, latest, all := fr.wallMedian(ctx, fr.cfg.scaled(timeouts.remaining))
 	if latest != 0 { // if even one voter agrees with the log's clock, the other clocks may have fallen behind
 		fr.clockGap.Store(max(0, before-latest))
 	}
@@ -158,7 +158,7 @@ func (fr *freshness) runClock(ctx context.Context) {
 	wait := fr.cfg.scaled(time.Second)
 	for pause(ctx, context.Background(), wait) == nil {
 		wait = clockInterval
-		if _, all := fr.moveClock(ctx, fullPatience); !all {
+		if _, all := fr.moveClock(ctx, fullClockTimeouts); !all {
 			wait = fr.cfg.scaled(time.Second)
 		}
 	}

@@ -30,18 +30,18 @@ func TestPropose_LimitsCommandsWaitingForLeader(t *testing.T) {
 			_, _, errs := one.node.ProposeAll(ctx, slices.Repeat([][]byte{[]byte("once set k v")}, commands))
 			return errors.Join(errs...)
 		}
-		patient, impatient := make(chan error), make(chan error)
-		go func() { patient <- propose(maxPending-1, time.Minute) }()
-		go func() { impatient <- propose(1, time.Second) }()
+		long, short := make(chan error), make(chan error)
+		go func() { long <- propose(maxPending-1, time.Minute) }()
+		go func() { short <- propose(1, time.Second) }()
 		synctest.Wait()
 		if err := propose(1, time.Second); !errors.Is(err, ErrOverloaded) || one.node.queuedCommands() != maxPending {
 			t.Errorf("one more than %d commands: %v", one.node.queuedCommands(), err)
 		}
-		if err := <-impatient; !errors.Is(err, ErrNoLeader) || one.node.queuedCommands() != maxPending-1 {
+		if err := <-short; !errors.Is(err, ErrNoLeader) || one.node.queuedCommands() != maxPending-1 {
 			t.Errorf("without a leader: %v, and %d commands still wait", err, one.node.queuedCommands())
 		}
 		s.net.HealAll()
-		if err := <-patient; err != nil || one.node.queuedCommands() != 0 {
+		if err := <-long; err != nil || one.node.queuedCommands() != 0 {
 			t.Errorf("with a leader: %.200v, and %d commands still wait", err, one.node.queuedCommands())
 		}
 	})

@@ -224,8 +224,8 @@ func (n *Node) commitOpening(ctx context.Context, term uint64) error {
 			return raft.ErrLeadershipLost
 		}
 		if n.freshness.lastProof.Load() != nil {
-			n.freshness.moveClock(ctx, failoverPatience)
-		} else if majority, _ := n.freshness.moveClock(ctx, fullPatience); !majority {
+			n.freshness.moveClock(ctx, failoverClockTimeouts)
+		} else if majority, _ := n.freshness.moveClock(ctx, fullClockTimeouts); !majority {
 			// Until its first proof, this node's clock lacks the downtime, so the time must come from a majority.
 			if err := pause(ctx, ctx, retryPause); err != nil {
 				return err

@@ -139,12 +139,12 @@ func TestElection_PauseCountsTimeWithoutMajority(t *testing.T) {
 	})
 }
 
-func TestTurn_DiffersAmongVoters(t *testing.T) {
+func TestPhase_DiffersAmongVoters(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		s.converge()
 		for i, id := range s.ids {
-			if got, want := s.nodes[id].node.Turn(), float64(i)/3; got != want {
-				t.Errorf("%s takes turn %v, want %v", id, got, want)
+			if got, want := s.nodes[id].node.Phase(), float64(i)/3; got != want {
+				t.Errorf("%s has phase %v, want %v", id, got, want)
 			}
 		}
 	})

@@ -212,7 +212,7 @@ func TestRoom_FormerLeaderStartsNoExport(t *testing.T) {
 	})
 }
 
-func TestRoom_TwoExportsTakeTurns(t *testing.T) {
+func TestRoom_TwoExportsRunOneAtATime(t *testing.T) {
 	simulateRoom(t, []int64{75, 500, 500, 500, 500}, func(r *roomSim) {
 		term := r.term()
 		r.converge()

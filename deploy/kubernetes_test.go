@@ -140,8 +140,8 @@ func TestKubernetes_LivenessNeedsNoQuorum(t *testing.T) {
 			t.Errorf("the %s probe asks for %+v", name, want.probe)
 		}
 	}
-	if patience := time.Duration(c.Liveness.PeriodSeconds*c.Liveness.FailureThreshold) * time.Second; patience < 30*time.Second {
-		t.Errorf("a node that is busy for %s is ended", patience)
+	if timeout := time.Duration(c.Liveness.PeriodSeconds*c.Liveness.FailureThreshold) * time.Second; timeout < 30*time.Second {
+		t.Errorf("a node that is busy for %s is ended", timeout)
 	}
 }
 

@@ -65,7 +65,7 @@ func (e *entry) target(s *verifiedActor, id session.ID) (format.SessionRecord, e
 		return *s.own, nil
 	}
 	h, ok := e.live(id)
-	if !ok || !s.Reaches(&h.Session) || e.reached(format.LevelNamesakes) && !s.Sees(&h.Session) {
+	if !ok || !s.Reaches(&h.Session) || e.reached(format.LevelSharedIDs) && !s.Sees(&h.Session) {
 		return format.SessionRecord{}, session.ErrNotFound
 	}
 	return h, nil

@@ -26,7 +26,7 @@ var newLogs = map[string]func(entries int) []Entry{
 	"log-moves.v1.hex":      moves,
 	"log-erase.v1.hex":      Erasures,
 	"log-confirm.v1.hex":    confirmations,
-	"log-namesakes.v1.hex":  namesakes,
+	"log-namesakes.v1.hex":  sharedIDs,
 	"log-issuedat.v1.hex":   datedLogins,
 	"log-restorekey.v1.hex": restoredKeys,
 	"log-access.v1.hex":     func(n int) []Entry { return chosen(17, 30_000).access(2 * n) },
@@ -227,15 +227,15 @@ func confirmations(n int) []Entry {
 	return entries
 }
 
-// namesakes returns a log in which a user tries to end another tenant's confined session, and rejects their own login JWTs. The
+// sharedIDs returns a log in which a user tries to end another tenant's confined session, and rejects their own login JWTs. The
 // first half has level 9, at which that session ends.
-func namesakes(n int) []Entry {
+func sharedIDs(n int) []Entry {
 	entries := []Entry{{Stamp: Midnight}}
 	add := func(what format.CommandType, version uint8, actor session.Actor, body format.CommandBody) {
 		command := format.EncodeCommand(format.Envelope{Type: what, Version: version, Actor: &actor}, body)
 		entries = append(entries, Entry{Stamp: Midnight.Add(time.Duration(len(entries)) * time.Second), Commands: [][]byte{command}})
 	}
-	for i, level := range []uint16{format.LevelOutages, format.LevelNamesakes} {
+	for i, level := range []uint16{format.LevelOutages, format.LevelSharedIDs} {
 		add(format.CmdLevel, 1, Service(), &format.LevelBody{Level: level})
 		for len(entries) < (i+1)*n/2 {
 			own, other := session.Token{ID: session.ID{1, byte(len(entries))}}, session.ID{2, byte(len(entries))}
@@ -244,7 +244,7 @@ func namesakes(n int) []Entry {
 			login.ID, login.TenantID, login.WithinTenant = other, "shop", true
 			add(format.CmdCreate, 4, Service(), &login)
 			add(format.CmdRevoke, 1, Holder(own), &format.RevokeBody{Target: other})
-			if level == format.LevelNamesakes {
+			if level == format.LevelSharedIDs {
 				add(format.CmdRevokeUser, 4, Holder(own), &format.RevokeUserBody{KeepMillis: 60_000, OnlyLogins: true})
 			}
 		}
@@ -261,7 +261,7 @@ func datedLogins(n int) []Entry {
 		command := format.EncodeCommand(format.Envelope{Type: what, Version: version, Actor: &actor}, body)
 		entries = append(entries, Entry{Stamp: now(), Commands: [][]byte{command}})
 	}
-	for i, level := range []uint16{format.LevelNamesakes, format.LevelIssuedAt} {
+	for i, level := range []uint16{format.LevelSharedIDs, format.LevelIssuedAt} {
 		add(format.CmdLevel, 1, Service(), &format.LevelBody{Level: level})
 		for round := 0; len(entries) < (i+1)*n/2; round++ {
 			token, sid, issued := session.Token{ID: session.ID{1, byte(len(entries))}}, fmt.Sprint(len(entries)), now().Add(-time.Minute)

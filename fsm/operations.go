@@ -76,8 +76,8 @@ func (e *entry) dropOperation(o *format.Operation) {
 		return
 	}
 	e.remove(format.OperationKey(o.Number), format.EncodeOperation(o))
-	if place, ok := e.get(format.ProgressKey(o.Number)); ok {
-		e.remove(format.ProgressKey(o.Number), place)
+	if progress, ok := e.get(format.ProgressKey(o.Number)); ok {
+		e.remove(format.ProgressKey(o.Number), progress)
 	}
 	gone := *o
 	gone.Until = e.index
@@ -253,8 +253,8 @@ func (e *entry) rewriteOnly(number uint64, limit int) (more bool) {
 // complete. If it is complete, rewriteFor deletes it.
 func (e *entry) rewriteFor(o *format.Operation, limit int) (done int, whole bool) {
 	prefix := o.Index()
-	from, place := prefix, format.ProgressKey(o.Number)
-	old, began := e.get(place)
+	from, progress := prefix, format.ProgressKey(o.Number)
+	old, began := e.get(progress)
 	if began {
 		from = old
 	}
@@ -273,9 +273,9 @@ func (e *entry) rewriteFor(o *format.Operation, limit int) (done int, whole bool
 	}
 	next := append(slices.Clip(pairs[done-1].key), 0)
 	if began {
-		e.replace(place, old, next)
+		e.replace(progress, old, next)
 	} else {
-		e.insert(place, next)
+		e.insert(progress, next)
 	}
 	return done, false
 }

@@ -39,62 +39,62 @@ type writeQueue struct {
 	waiting  atomic.Int64 // bytes of commands
 }
 
-// turn is a write's permission to be proposed. The zero turn is that of a write that skips the queues.
-type turn struct {
+// permit admits a write. A write that skips the queues has the zero permit.
+type permit struct {
 	queue  *writeQueue
 	weight int64
 }
 
-func (t turn) end() {
-	if t.queue != nil {
-		t.queue.admitted.Release(t.weight)
+func (p permit) release() {
+	if p.queue != nil {
+		p.queue.admitted.Release(p.weight)
 	}
 }
 
-// admit waits until this node may propose a command. The caller ends the turn afterward. Only logins, changes of data, touches of
+// admit waits until this node may propose a command. The caller releases the permit afterward. Only logins, changes of data, touches of
 // large items, and large deletions wait here, because logouts, rotations, and upkeep must get through an overload.
-func (s *Sessions) admit(ctx context.Context, e *format.Envelope, body format.CommandBody, size int) (turn, error) {
-	t := s.turnFor(e, body, size)
-	if t.queue == nil || t.queue.admitted.TryAcquire(t.weight) {
-		return t, nil
+func (s *Sessions) admit(ctx context.Context, e *format.Envelope, body format.CommandBody, size int) (permit, error) {
+	p := s.permitFor(e, body, size)
+	if p.queue == nil || p.queue.admitted.TryAcquire(p.weight) {
+		return p, nil
 	}
 	if s.isLogout(ctx, e, body) {
-		return turn{}, nil
+		return permit{}, nil
 	}
 	waiting := int64(max(size, minWeight))
-	defer t.queue.waiting.Add(-waiting)
-	if t.queue.waiting.Add(waiting) > maxWaitingBytes {
-		return turn{}, session.ErrQueueTooLong
+	defer p.queue.waiting.Add(-waiting)
+	if p.queue.waiting.Add(waiting) > maxWaitingBytes {
+		return permit{}, session.ErrQueueTooLong
 	}
 	ctx, cancel := context.WithTimeout(ctx, session.MaxQueueTime-session.QueueTime(ctx))
 	defer cancel()
-	if t.queue.admitted.Acquire(ctx, t.weight) != nil {
-		return turn{}, session.ErrQueueTooLong
+	if p.queue.admitted.Acquire(ctx, p.weight) != nil {
+		return permit{}, session.ErrQueueTooLong
 	}
-	return t, nil
+	return p, nil
 }
 
-// turnFor returns the turn that a command of this size needs.
-func (s *Sessions) turnFor(e *format.Envelope, body format.CommandBody, size int) turn {
+// permitFor returns the permit that a command of this size needs.
+func (s *Sessions) permitFor(e *format.Envelope, body format.CommandBody, size int) permit {
 	rewritten, deleted := s.storedBytes(e, body)
 	weight := int64(min(max(size+rewritten, minWeight), admittedBytes))
 	switch {
 	case deleted >= admittedBytes:
-		return turn{&s.writes[largeDeletes], admittedBytes}
-	case rewritten == 0 && !takesTurns(e.Type, body):
-		return turn{}
+		return permit{&s.writes[largeDeletes], admittedBytes}
+	case rewritten == 0 && !needsAdmission(e.Type, body):
+		return permit{}
 	case weight > 128<<10:
-		return turn{&s.writes[largeWrites], weight}
+		return permit{&s.writes[largeWrites], weight}
 	case weight > 16<<10:
-		return turn{&s.writes[mediumWrites], weight}
+		return permit{&s.writes[mediumWrites], weight}
 	case e.Type == format.CmdChangeValues:
-		return turn{&s.writes[smallValues], weight}
+		return permit{&s.writes[smallValues], weight}
 	}
-	return turn{&s.writes[smallWrites], weight}
+	return permit{&s.writes[smallWrites], weight}
 }
 
-// takesTurns reports whether a command is an ordinary write.
-func takesTurns(t format.CommandType, body format.CommandBody) bool {
+// needsAdmission reports whether a command is an ordinary write.
+func needsAdmission(t format.CommandType, body format.CommandBody) bool {
 	if values, ok := body.(*format.ChangeValuesBody); ok {
 		return slices.ContainsFunc(values.Ops, func(op format.ValueOp) bool { return session.ValueOpKind(op.Kind).Creates() })
 	}
@@ -145,7 +145,7 @@ func (s *Sessions) sizeIfLarge(key []byte) (size int) {
 
 // grows reports whether a command can increase the amount of stored data.
 func grows(t format.CommandType, body format.CommandBody) bool {
-	return takesTurns(t, body) ||
+	return needsAdmission(t, body) ||
 		t == format.CmdPatchUser || t == format.CmdRestore || t == format.CmdRestoring || t == format.CmdLinkItem || t == format.CmdSetTokens
 }
 

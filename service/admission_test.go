@@ -117,7 +117,7 @@ func TestAdmission_WritesWaitOnlyForTheirLike(t *testing.T) {
 	}
 }
 
-func TestAdmission_LargeDeletesTakeTurns(t *testing.T) {
+func TestAdmission_LargeDeletesRunOneAtATime(t *testing.T) {
 	InBubble(t, 1, func(t *testing.T, l *Log) {
 		m, all := l.Members[0], session.ChangeValues{Namespace: "app"}
 		for i := range 5 {

@@ -76,7 +76,7 @@ type Command struct {
 	Err      error
 }
 
-// ProposeAll is Propose for many puts, which take one turn, and which the log packs into few entries. If it returns an error, it has proposed none.
+// ProposeAll is Propose for many puts, which are admitted together, and which the log packs into few entries. If it returns an error, it has proposed none.
 func (c Core) ProposeAll(ctx context.Context, commands []Command) error {
 	encoded, size := make([][]byte, len(commands)), 0
 	for i := range commands {
@@ -93,11 +93,11 @@ func (c Core) ProposeAll(ctx context.Context, commands []Command) error {
 		defer c.s.numbers.end(request)
 		encoded[i], size = command, size+max(len(command), minWeight)
 	}
-	turn, err := c.s.admit(ctx, &format.Envelope{Type: format.CmdPutItem}, nil, size)
+	permit, err := c.s.admit(ctx, &format.Envelope{Type: format.CmdPutItem}, nil, size)
 	if err != nil {
 		return err
 	}
-	defer turn.end()
+	defer permit.release()
 	replies, indexes, errs := c.s.log.ProposeAll(ctx, encoded)
 	for i := range commands {
 		commands[i].Reply, commands[i].Err = c.s.decodeReply(replies[i], indexes[i], errs[i])
@@ -245,12 +245,12 @@ type Table struct {
 	Now session.Time // an estimate of the log's time, which is never too low
 }
 
-// Reader has the methods of fsm.Machine that only read, and ViewInTurn for lists.
+// Reader has the methods of fsm.Machine that only read, and ViewQueued for lists.
 type Reader interface {
 	Get(key []byte) (value []byte, there bool, seen fsm.Seen, err error)
 	PeekAll(keys [][]byte, fn func(i int, s *fsm.Seen, value []byte, borrowed bool) error) error
 	View(func(*fsm.View) error) error
-	ViewInTurn(context.Context, func(*fsm.View) error) error
+	ViewQueued(context.Context, func(*fsm.View) error) error
 	Save(context.Context, io.Writer) (session.Index, error)
 	Index() session.Index
 	Level() (reached, known uint16)

@@ -50,11 +50,11 @@ func (s *Sessions) proposeOnce(ctx context.Context, e format.Envelope, body form
 		return format.Reply{}, err
 	}
 	defer s.numbers.end(request)
-	turn, err := s.admit(ctx, &e, body, len(command))
+	permit, err := s.admit(ctx, &e, body, len(command))
 	if err != nil {
 		return format.Reply{}, err
 	}
-	defer turn.end()
+	defer permit.release()
 	return s.decodeReply(s.log.Propose(ctx, command))
 }
 

@@ -40,8 +40,8 @@ func (s *Sessions) reachable(ctx context.Context, a *session.Actor, access sessi
 	return ids, err
 }
 
-// hasNamesake reports whether the caller is or names one person, whose user ID also has sessions that the caller must not touch.
-func (s *Sessions) hasNamesake(ctx context.Context, access session.Access, user string) (found bool, err error) {
+// isSharedID reports whether the caller is or names one person, whose user ID also has sessions that the caller must not touch.
+func (s *Sessions) isSharedID(ctx context.Context, access session.Access, user string) (found bool, err error) {
 	if access.UserID == "" && access.Person == nil {
 		return false, nil
 	}

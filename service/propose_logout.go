@@ -116,7 +116,7 @@ func (s *Sessions) RevokeUser(ctx context.Context, c session.RevokeUser) (sessio
 	if access.TenantID != "" {
 		return s.once(ctx, c.Idempotency, func() (session.Outcome, error) { return s.revokeEach(ctx, &c, access, user) })
 	}
-	shared, err := s.hasNamesake(ctx, access, user)
+	shared, err := s.isSharedID(ctx, access, user)
 	if err != nil {
 		return session.Outcome{}, err
 	}

@@ -23,7 +23,7 @@ func (s *Sessions) PatchUser(ctx context.Context, c session.PatchUser) (session.
 	}
 	oneByOne := access.TenantID != "" || !access.WritesAnyField()
 	if !oneByOne {
-		if oneByOne, err = s.hasNamesake(ctx, access, c.UserID); err != nil {
+		if oneByOne, err = s.isSharedID(ctx, access, c.UserID); err != nil {
 			return session.Outcome{}, err
 		}
 	}

@@ -22,19 +22,19 @@ func Metered[T any](ctx context.Context, read func() (T, error)) (result T, err 
 	}
 }
 
-// listedMachine is a machine whose lists can take turns.
+// listedMachine limits concurrent list queries to GOMAXPROCS.
 type listedMachine struct {
 	*fsm.Machine
-	listing chan struct{} // holds a value for each ViewInTurn that runs
+	listing chan struct{} // holds a value for each ViewQueued that runs
 }
 
 func newListedMachine(m *fsm.Machine) *listedMachine {
 	return &listedMachine{m, make(chan struct{}, runtime.GOMAXPROCS(0))}
 }
 
-// ViewInTurn is View for one batch of a list. Only as many run at once as there are cores, because Go would make Raft and logins
+// ViewQueued is View for one batch of a list. Only as many run at once as there are cores, because Go would make Raft and logins
 // wait behind all of the others.
-func (m *listedMachine) ViewInTurn(ctx context.Context, fn func(*fsm.View) error) error {
+func (m *listedMachine) ViewQueued(ctx context.Context, fn func(*fsm.View) error) error {
 	select {
 	case m.listing <- struct{}{}:
 	default:
@@ -49,10 +49,10 @@ func (m *listedMachine) ViewInTurn(ctx context.Context, fn func(*fsm.View) error
 	return m.View(fn)
 }
 
-// viewBatch reads one batch of a list. The lists of requests that only read take turns, but those of logouts and upkeep never wait.
+// viewBatch reads one batch of a list. The lists of requests that only read are queued, but those of logouts and upkeep never wait.
 func viewBatch(ctx context.Context, table Reader, read func(*fsm.View) error) error {
 	if ctx.Value(session.QueueListsKey{}) == true {
-		return table.ViewInTurn(ctx, read)
+		return table.ViewQueued(ctx, read)
 	}
 	return table.View(read)
 }

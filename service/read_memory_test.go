@@ -86,13 +86,13 @@ func TestMetered_ReadsCountTheirBytes(t *testing.T) {
 	}
 }
 
-func TestLists_TakeTurnsButNotForLogouts(t *testing.T) {
+func TestLists_QueueExceptForLogouts(t *testing.T) {
 	InBubble(t, 1, func(t *testing.T, l *Log) {
 		m, resume := l.Members[0], make(chan struct{})
 		m.Login("ada", "")
 		for range runtime.GOMAXPROCS(0) {
 			go func() {
-				_ = m.Core().Background().Table().ViewInTurn(t.Context(), func(*fsm.View) error { <-resume; return nil })
+				_ = m.Core().Background().Table().ViewQueued(t.Context(), func(*fsm.View) error { <-resume; return nil })
 			}()
 		}
 		defer close(resume)

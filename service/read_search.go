@@ -27,18 +27,18 @@ const (
 	// maxSearched, because its value must be read to verify the checksum.
 	searchUnit = 8 << 10
 
-	// The throttle hands out turns, and a row costs a part of one for the work that it causes.
-	skimCost   = 2 // applying the filters to a row at the cursor
-	decodeCost = 5 // copying and decoding that row, if they select it
-	lookupCost = 6 // reading a row by its key
-	turnCredit = listBatch * lookupCost
+	// The throttle hands out permits, and a row costs a part of one for the work that it causes.
+	skimCost     = 2 // applying the filters to a row at the cursor
+	decodeCost   = 5 // copying and decoding that row, if they select it
+	lookupCost   = 6 // reading a row by its key
+	permitCredit = listBatch * lookupCost
 
-	// fullSearchRate is the most turns per second that the searches of one share get together.
+	// fullSearchRate is the most permits per second that the searches of one share get together.
 	// It takes about a third of a core, and leaves the table unlocked for the rest of the time.
 	fullSearchRate = 450
-	// searchBurst is how many turns a share saves up: enough to look up five million rows.
+	// searchBurst is how many permits a share saves up: enough to look up five million rows.
 	searchBurst = 5_000_000 / listBatch
-	// steadySearchRate is how many turns per second a share earns. With it, constant searching
+	// steadySearchRate is how many permits per second a share earns. With it, constant searching
 	// takes 2% of a core, and the p99 latency of other requests rises by a tenth.
 	steadySearchRate = 30
 )
@@ -61,10 +61,10 @@ type searchEffort struct {
 	until  time.Time
 	read   int // rows that were read, see searchUnit
 	most   int // the limit of read
-	credit int // what is left of the current turn
+	credit int // what is left of the current permit
 }
 
-// spend counts rows against the page's limit, and their cost against the current turn.
+// spend counts rows against the page's limit, and their cost against the current permit.
 func (e *searchEffort) spend(rows, cost int) {
 	e.read += rows
 	e.credit -= cost
@@ -85,12 +85,12 @@ func (e *searchEffort) exhausted() bool {
 	return e.read >= e.most || e.read >= listBatch && !time.Now().Before(e.until)
 }
 
-// awaitTurn waits until the next batch may be read, and reports whether that was in time for this page.
-func (e *searchEffort) awaitTurn(ctx context.Context) bool {
+// awaitPermit waits until the next batch may be read, and reports whether that was in time for this page.
+func (e *searchEffort) awaitPermit(ctx context.Context) bool {
 	if e.credit > 0 {
 		return true
 	}
-	e.credit = turnCredit
+	e.credit = permitCredit
 	if e.share == nil {
 		return true
 	}
@@ -109,7 +109,7 @@ func (e *searchEffort) awaitTurn(ctx context.Context) bool {
 // balancer would repeat the request on every node, and count the failures against them.
 func (s *Sessions) readPage(ctx context.Context, effort *searchEffort, readBatch func(*fsm.View) (more bool, err error)) error {
 	for more := true; more; {
-		if !effort.awaitTurn(ctx) {
+		if !effort.awaitPermit(ctx) {
 			effort.most = minSearched
 		} else if effort.warm != nil {
 			effort.warm()

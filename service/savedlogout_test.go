@@ -186,7 +186,7 @@ func TestSavedLogout_DatesSessionByItsJWT(t *testing.T) {
 		"new login, then second factor": {jwtLogin(before, 0), []session.Auth{newLogin, secondFactor}, late, false, true},
 		"backend names another login":   {jwtLogin(before, 0), []session.Auth{otherSID}, saved, false, false},
 	} {
-		for level, ends := range map[uint16]bool{format.LevelIssuedAt: c.ends, format.LevelNamesakes: c.endsAt10} {
+		for level, ends := range map[uint16]bool{format.LevelIssuedAt: c.ends, format.LevelSharedIDs: c.endsAt10} {
 			for _, atOnce := range []uint64{DirectSessions, 0} {
 				t.Run(fmt.Sprintf("%s at level %d", name, level), func(t *testing.T) {
 					l := NewLog(t, 1, AtLevel(level)).Deferring(atOnce)

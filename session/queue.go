@@ -5,21 +5,21 @@ import (
 	"time"
 )
 
-// MaxQueueTime is how long a write waits for its turn, in all of a node's queues together. Rejecting it at once would be worse:
+// MaxQueueTime is how long a write waits for admission, in all of a node's queues together. Rejecting it at once would be worse:
 // clients come right back, and the rejections take the CPU time that the writes need.
 const MaxQueueTime = 2 * time.Second
 
-// ErrQueueTooLong rejects a write that hasn't got its turn.
+// ErrQueueTooLong rejects a write that wasn't admitted in time.
 var ErrQueueTooLong = ErrOverloaded.With("more writes are waiting than this node can commit in time: try again later")
 
 type queueTimeKey struct{}
 
-// WithQueueTime returns a context for a request that has already waited for its turn this long.
+// WithQueueTime returns a context for a request that has already waited for admission this long.
 func WithQueueTime(ctx context.Context, waited time.Duration) context.Context {
 	return context.WithValue(ctx, queueTimeKey{}, waited)
 }
 
-// QueueTime returns how long the context's request has waited for its turn.
+// QueueTime returns how long the context's request has waited for admission.
 func QueueTime(ctx context.Context) time.Duration {
 	waited, _ := ctx.Value(queueTimeKey{}).(time.Duration)
 	return waited
@@ -27,7 +27,7 @@ func QueueTime(ctx context.Context) time.Duration {
 
 // Errors about the memory of requests. Compare them with ==, because errors.Is compares only codes.
 var (
-	// ErrNoMemory rejects a large request that hasn't got its turn.
+	// ErrNoMemory rejects a large request that wasn't admitted in time.
 	ErrNoMemory = ErrOverloaded.With("more large requests are waiting than fit into this node's memory: try again later")
 	// ErrMustWait tells a read to drop its results, call AwaitMemory, and begin again.
 	ErrMustWait = ErrOverloaded.With("this read needs more memory than is free: try again later")

@@ -32,7 +32,7 @@ func seekRuns(runs []*sortedRun, from []byte) changeCursor {
 	for i, r := range runs {
 		heads[i] = runHead{run: r, at: r.seek(from), age: len(runs) - i}
 		c.heads = slices.Insert(c.heads, 0, &heads[i])
-		c.placeFirst()
+		c.sortFirst()
 	}
 	c.advance()
 	return c
@@ -49,7 +49,7 @@ func (c *changeCursor) advance() {
 	c.change, c.encoded = first.change, first.run.encoded(first.at)
 	for {
 		first.at++
-		if c.placeFirst(); len(c.heads) == 0 {
+		if c.sortFirst(); len(c.heads) == 0 {
 			return
 		}
 		if first = c.heads[0]; first.start != start || !bytes.Equal(first.key, c.key) {
@@ -58,9 +58,9 @@ func (c *changeCursor) advance() {
 	}
 }
 
-// placeFirst reads the change of the first head, and moves the head to its place in the order. At the end of
+// sortFirst reads the change of the first head, and moves the head to its place in the order. At the end of
 // its run, the head is removed.
-func (c *changeCursor) placeFirst() {
+func (c *changeCursor) sortFirst() {
 	h := c.heads[0]
 	if h.at == h.run.len() {
 		c.heads = c.heads[1:]

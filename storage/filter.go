@@ -18,19 +18,19 @@ func hashOf(key []byte) uint64 { return maphash.Bytes(filterSeed, key) }
 func newFilter(keys int) filter { return make(filter, keys*26/64+1) }
 
 func (f filter) add(hash uint64) {
-	word, bits := f.place(hash)
+	word, bits := f.locate(hash)
 	*word |= bits
 }
 
 // mayHave reports whether the key with this hash may have been added. If it returns false,
 // the key was certainly not added.
 func (f filter) mayHave(hash uint64) bool {
-	word, bits := f.place(hash)
+	word, bits := f.locate(hash)
 	return *word&bits == bits
 }
 
-// place returns the word of the filter that belongs to a key, and the three bits that the
+// locate returns the word of the filter that belongs to a key, and the three bits that the
 // key sets in this word.
-func (f filter) place(h uint64) (word *uint64, bits uint64) {
+func (f filter) locate(h uint64) (word *uint64, bits uint64) {
 	return &f[uint64(uint32(h))*uint64(len(f))>>32], 1<<(h>>58) | 1<<(h>>52&63) | 1<<(h>>46&63)
 }

@@ -49,14 +49,14 @@ func (t *Table) flushLoop() {
 			flushed <- t.flush()
 		}
 	})
-	tick := time.NewTimer(t.untilTurn())
+	tick := time.NewTimer(t.untilFlush())
 	defer tick.Stop()
 	for {
 		select {
 		case <-t.stop:
 			return
 		case <-tick.C:
-			tick.Reset(t.untilTurn())
+			tick.Reset(t.untilFlush())
 		case <-t.wake:
 		}
 		var err error
@@ -74,22 +74,22 @@ func (t *Table) flushLoop() {
 	}
 }
 
-// FlushInTurn makes the regular flushes begin at a certain part of each FlushInterval of the
+// SetFlushPhase makes the regular flushes begin at a certain part of each FlushInterval of the
 // wall clock. The function returns this part, from 0 to 1, and is called after each flush. The
 // nodes of a cluster take different parts, so that most of them do not flush at any given
 // time, and a write never waits for the flushes of a majority.
-func (t *Table) FlushInTurn(turn func() float64) { t.turn.Store(&turn) }
+func (t *Table) SetFlushPhase(phase func() float64) { t.phase.Store(&phase) }
 
-// untilTurn returns the time until the next regular flush: one FlushInterval, or up to half
-// an interval more or less if the turn has changed.
-func (t *Table) untilTurn() time.Duration {
+// untilFlush returns the time until the next regular flush: one FlushInterval, or up to half
+// an interval more or less if the phase has changed.
+func (t *Table) untilFlush() time.Duration {
 	interval := t.o.FlushInterval
-	turn := t.turn.Load()
-	if turn == nil {
+	phase := t.phase.Load()
+	if phase == nil {
 		return interval
 	}
 	now := time.Now()
-	next := now.Truncate(interval).Add(time.Duration((*turn)() * float64(interval)))
+	next := now.Truncate(interval).Add(time.Duration((*phase)() * float64(interval)))
 	for next.Sub(now) < interval/2 {
 		next = next.Add(interval)
 	}

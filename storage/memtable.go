@@ -80,7 +80,7 @@ func lastAtMost(slots []slot, start keyStart, key []byte) int {
 	return low
 }
 
-// find returns the place of the last node whose key is not greater than the given one, and whether the keys are equal.
+// find returns the position of the last node whose key is not greater than the given one, and whether the keys are equal.
 func (m *memtable) find(start keyStart, key []byte) (leaf, at int, equal bool) {
 	leaf = lastAtMost(m.firsts, start, key)
 	at = lastAtMost(m.leaves[leaf], start, key)

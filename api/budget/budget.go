@@ -1,9 +1,9 @@
 // Package budget bounds the memory of a node's requests in progress, on all of its ports. A request that needs more than a little
-// takes a place in the queue for its kind and size, so it waits only for requests like itself. A slow client hands its place on,
+// takes a slot in the queue for its kind and size, so it waits only for requests like itself. A slow client gives up its slot,
 // and continues in an overflow pool.
 //
-// It knows no protocol. Requests can't deadlock, because each one waits only for a larger place than it holds, and never for its
-// input once it holds a place for results.
+// It knows no protocol. Requests can't deadlock, because each one waits only for a larger slot than it holds, and never for its
+// input once it holds a slot for results.
 package budget
 
 import (
@@ -22,7 +22,7 @@ import (
 type Kind uint8
 
 const (
-	// Saves are the values that an app sends. They keep their place until they are committed.
+	// Saves are the values that an app sends. They keep their slot until they are committed.
 	Saves Kind = iota
 	// Public is what callers without an API key send. Anybody can do that slowly, which must not delay an app.
 	Public
@@ -33,7 +33,7 @@ const (
 	kinds
 )
 
-// Any request may hold this much input, and this much of results, without a place. The data of any one session is within FreeResults.
+// Any request may hold this much input, and this much of results, without a slot. The data of any one session is within FreeResults.
 const (
 	FreeInput   = 16 << 10
 	FreeResults = session.MaxDataBytes
@@ -41,8 +41,8 @@ const (
 
 // class describes the queue for requests of up to some size.
 type class struct {
-	bytes, places int
-	stallTimeout  time.Duration // how long a client may keep a place without progress, if other requests need it
+	bytes, slots int
+	stallTimeout time.Duration // how long a slow client may hold a slot without progress, if other requests need it
 }
 
 // classes gives each of the usual sizes 8 MiB, which is four times what a node commits at once. Copies and garbage multiply that. The limits of
@@ -56,10 +56,10 @@ var classes = [...]class{
 	{math.MaxInt, 1, 10 * time.Second},
 }
 
-// overflowBytes is what the slow clients of one kind may hold without a place.
+// overflowBytes is what the slow clients of one kind may hold without a slot.
 const overflowBytes = 16 << 20
 
-// Budget has the places of one node.
+// Budget has the slots of one node.
 type Budget struct{ queues [kinds][len(classes)]queue }
 
 type queue struct {
@@ -69,42 +69,42 @@ type queue struct {
 	overflow *semaphore.Weighted // counts bytes; shared by the queues of one kind
 }
 
-// New returns a budget with all places free.
+// New returns a budget with all slots free.
 func New() *Budget {
 	b := new(Budget)
 	for kind := range kinds {
 		overflow := semaphore.NewWeighted(overflowBytes)
 		for i, class := range classes {
 			if kind == Results && class.bytes < math.MaxInt { // results need fewer copies than saves
-				class.places *= 2
+				class.slots *= 2
 			}
-			b.queues[kind][i] = queue{class: class, taken: make(chan struct{}, class.places), overflow: overflow}
+			b.queues[kind][i] = queue{class: class, taken: make(chan struct{}, class.slots), overflow: overflow}
 		}
 	}
 	return b
 }
 
-// Share is the place of one request, if it has one. It isn't safe for concurrent use. It implements session.Meter.
+// Share is the slot of one request, if it has one. It isn't safe for concurrent use. It implements session.Meter.
 type Share struct {
 	Budget *Budget
-	Kind   Kind // of the next place that it takes
+	Kind   Kind // of the next slot that it takes
 
-	place       *queue
-	bytes       int  // the most that the request has asked for, with the current place
-	overflowing bool // the bytes count toward place.overflow, and the place is free again
+	slot        *queue
+	bytes       int  // the most that the request has asked for, with the current slot
+	overflowing bool // the bytes count toward slot.overflow, and the slot is free again
 	wanted      int  // the bytes that Hold has last rejected
 	client      clientTime
 }
 
-// Held reports whether the share has a place.
-func (s *Share) Held() bool { return s.place != nil }
+// Held reports whether the share has a slot.
+func (s *Share) Held() bool { return s.slot != nil }
 
-// Fits reports whether the request may hold this many bytes in total. It takes a place if it needs one and one is free, but never waits.
+// Fits reports whether the request may hold this many bytes in total. It takes a slot if it needs one and one is free, but never waits.
 func (s *Share) Fits(bytes int) bool {
 	if bytes <= FreeInput || s.Kind == Results && bytes <= FreeResults || bytes <= s.bytes {
 		return true
 	}
-	if s.Held() && !s.overflowing && bytes <= s.place.bytes {
+	if s.Held() && !s.overflowing && bytes <= s.slot.bytes {
 		s.bytes = bytes
 		return true
 	}
@@ -118,7 +118,7 @@ func (s *Share) Fits(bytes int) bool {
 	}
 }
 
-// Reserve is like Fits, but waits up to the limit, and then returns session.ErrNoMemory. The share keeps its old place meanwhile.
+// Reserve is like Fits, but waits up to the limit, and then returns session.ErrNoMemory. The share keeps its old slot meanwhile.
 func (s *Share) Reserve(ctx context.Context, bytes int, limit time.Duration) error {
 	if s.Fits(bytes) {
 		return nil
@@ -129,7 +129,7 @@ func (s *Share) Reserve(ctx context.Context, bytes int, limit time.Duration) err
 	select {
 	case q.taken <- struct{}{}:
 		s.moveTo(q, bytes)
-		// Go runs a woken goroutine ahead of those that the network has woken. With places changing hands all the time, Raft and
+		// Go runs a woken goroutine ahead of those that the network has woken. With slots changing hands all the time, Raft and
 		// logins would wait for seconds.
 		runtime.Gosched()
 		return nil
@@ -149,18 +149,18 @@ func (s *Share) queueFor(bytes int) *queue {
 
 func (s *Share) moveTo(q *queue, bytes int) {
 	s.Release()
-	s.place, s.bytes = q, bytes
+	s.slot, s.bytes = q, bytes
 }
 
-// Release gives up the share's place, if it has one.
+// Release gives up the share's slot, if it has one.
 func (s *Share) Release() {
 	switch {
 	case s.overflowing:
-		s.place.overflow.Release(int64(s.bytes))
+		s.slot.overflow.Release(int64(s.bytes))
 	case s.Held():
-		<-s.place.taken
+		<-s.slot.taken
 	}
-	s.place, s.bytes, s.overflowing, s.client = nil, 0, false, clientTime{}
+	s.slot, s.bytes, s.overflowing, s.client = nil, 0, false, clientTime{}
 }
 
 // Hold implements session.Meter.
@@ -172,7 +172,7 @@ func (s *Share) Hold(bytes int) error {
 	return session.ErrMustWait
 }
 
-// Await implements session.Meter. The read has dropped its results, so smaller reads get its old place.
+// Await implements session.Meter. The read has dropped its results, so smaller reads get its old slot.
 func (s *Share) Await(ctx context.Context) error {
 	s.Release()
 	return s.Reserve(ctx, s.wanted, session.MaxQueueTime)

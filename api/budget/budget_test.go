@@ -8,7 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// fill takes all places for a kind and a size.
+// fill takes all slots for a kind and a size.
 func fill(b *Budget, kind Kind, bytes int) (shares []*Share) {
 	for range 1000 {
 		share := &Share{Budget: b, Kind: kind}
@@ -48,7 +48,7 @@ func TestShare_WaitsOnlyForItsOwnKindAndSize(t *testing.T) {
 	}
 }
 
-func TestShare_AwaitLeavesItsPlaceToSmallerReads(t *testing.T) {
+func TestShare_AwaitLeavesItsSlotToSmallerReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := New()
 		large, reader := fill(b, Results, 1<<20), fill(b, Results, 100<<10)[0]
@@ -57,7 +57,7 @@ func TestShare_AwaitLeavesItsPlaceToSmallerReads(t *testing.T) {
 		}
 		time.AfterFunc(time.Second, large[0].Release)
 		if err := reader.Await(t.Context()); err != nil || reader.Hold(1<<20) != nil || len(fill(b, Results, 100<<10)) != 1 {
-			t.Errorf("got %v, or the smaller place isn't free", err)
+			t.Errorf("got %v, or the smaller slot isn't free", err)
 		}
 	})
 }

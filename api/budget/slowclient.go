@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	// checkInterval is how long a request waits for its client between two checks whether another request needs its place.
+	// checkInterval is how long a request waits for its client between two checks whether another request needs its slot.
 	checkInterval = 100 * time.Millisecond
 	// minRate is the speed, in bytes per second, below which a client counts as stalled.
 	minRate = 16 << 10
@@ -17,7 +17,7 @@ const (
 	pieceBytes = 64 << 10
 )
 
-// clientTime is how long a request has waited for its client, with its current place.
+// clientTime is how long a request has waited for its client, with its current slot.
 type clientTime struct {
 	total   time.Duration
 	stalled time.Duration // how far the client is behind minRate; earlier speed earns no credit
@@ -26,7 +26,7 @@ type clientTime struct {
 // A Timer begins a wait for the client. Its stop function ends the wait, and takes the number of bytes that were transferred.
 type Timer func() (stop func(bytes int))
 
-// TimeClient works like a Timer. If other requests need the place during the wait, the share moves to the overflow pool. If that
+// TimeClient works like a Timer. If other requests need the slot during the wait, the share moves to the overflow pool. If that
 // is full and the client has stalled, or if it stalls in the pool, TimeClient calls abort, which must interrupt the wait. It never
 // does that after stop has returned.
 func (s *Share) TimeClient(abort func()) (stop func(bytes int)) {
@@ -60,19 +60,19 @@ func (s *Share) TimeClient(abort func()) (stop func(bytes int)) {
 	}
 }
 
-// keepsWaiting reports whether the request may still wait for its client. It hands its place on if another request needs it.
+// keepsWaiting reports whether the request may still wait for its client. It gives up its slot if another request needs it.
 func (s *Share) keepsWaiting(stalled time.Duration) bool {
 	switch {
 	case s.overflowing:
 		return stalled < overflowTimeout
-	case s.place.waiting.Load() == 0:
+	case s.slot.waiting.Load() == 0:
 		return true
-	case s.place.overflow.TryAcquire(int64(s.bytes)):
+	case s.slot.overflow.TryAcquire(int64(s.bytes)):
 		s.overflowing = true
-		<-s.place.taken
+		<-s.slot.taken
 		return true
 	}
-	return stalled < s.place.stallTimeout
+	return stalled < s.slot.stallTimeout
 }
 
 // Write sends a response in pieces, and times the client for each piece.

@@ -46,7 +46,7 @@ func TestTimeClient_AbortsOnlyStalledClientsThatAreInTheWay(t *testing.T) {
 				b := New()
 				slow, other := fill(b, Saves, 1<<20)[0], Share{Budget: b}
 				if c.poolFull {
-					slow.place.overflow.TryAcquire(overflowBytes - 1<<20 + 1)
+					slow.slot.overflow.TryAcquire(overflowBytes - 1<<20 + 1)
 				}
 				handedOn := make(chan bool)
 				go func() { handedOn <- c.needed && other.Reserve(t.Context(), 1<<20, 2*time.Minute) == nil }()
@@ -54,7 +54,7 @@ func TestTimeClient_AbortsOnlyStalledClientsThatAreInTheWay(t *testing.T) {
 					t.Errorf("the client was aborted after %v", aborted)
 				}
 				if got := <-handedOn; got != c.handedOn {
-					t.Errorf("the other request got the place: %v", got)
+					t.Errorf("the other request got the slot: %v", got)
 				}
 			})
 		})
@@ -65,7 +65,7 @@ func TestTimeClient_EarlierSpeedAndTheNodesTimeDoNotCount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := New()
 		slow := fill(b, Saves, 1<<20)[0]
-		slow.place.overflow.TryAcquire(overflowBytes)
+		slow.slot.overflow.TryAcquire(overflowBytes)
 		go func() { _ = (&Share{Budget: b}).Reserve(t.Context(), 1<<20, time.Hour) }()
 		slow.TimeClient(nil)(1<<20 - 1)
 		time.Sleep(time.Minute)
@@ -92,7 +92,7 @@ func TestShare_OverflowIsBoundedAndReturned(t *testing.T) {
 				t.Fatalf("%d slow clients hold memory, want %d", len(shares), want)
 			}
 			if first := shares[0]; !first.Fits(size) || first.Fits(size+1) {
-				t.Error("a share in the pool must keep its bytes, and needs a place for more")
+				t.Error("a share in the pool must keep its bytes, and needs a slot for more")
 			}
 			for _, s := range shares {
 				s.Release()

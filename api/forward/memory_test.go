@@ -9,14 +9,14 @@ import (
 )
 
 func TestLogout_DoesNotWaitForLargeReads(t *testing.T) {
-	places := budget.New()
-	s := newSite(t, func(cfg *api.Config) { cfg.ForwardAuth.LogoutAtProvider, cfg.Budget = true, places })
+	memory := budget.New()
+	s := newSite(t, func(cfg *api.Config) { cfg.ForwardAuth.LogoutAtProvider, cfg.Budget = true, memory })
 	b := s.loggedIn("ada")
 	for range 2 {
 		s.Login(fmt.Sprintf(`{"user_id":"ada","data":{"cart":"%040000d"}}`, 1))
 	}
 	for free := true; free; {
-		free = (&budget.Share{Budget: places, Kind: budget.Results}).Fits(100_000)
+		free = (&budget.Share{Budget: memory, Kind: budget.Results}).Fits(100_000)
 	}
 	b.send("POST", "/auth/logout")
 	b.check("app=wiki").Want(401)

@@ -157,7 +157,7 @@ func TestConn_UnauthenticatedIsEvictedAtLimit(t *testing.T) {
 		stranger, server := net.Pipe()
 		p.accepted <- server
 		time.Sleep(2 * time.Second)
-		first, second := p.dial(t), p.dial(t) // the second takes the stranger's place
+		first, second := p.dial(t), p.dial(t) // the second takes the stranger's slot
 		if _, err := stranger.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
 			t.Errorf("the stranger's connection is still open: %v", err)
 		}

@@ -41,7 +41,7 @@ const (
 	receiveTimeout = 30 * time.Second
 	sendTimeout    = 30 * time.Second
 
-	// maxQueueTime limits the wait for memory or for a write's turn. It's longer than a stalled client can keep its place in the budget.
+	// maxQueueTime limits the wait for memory or for a write's admission. It's longer than a stalled client can keep its slot in the budget.
 	maxQueueTime = 15 * time.Second
 
 	// leaderTimeout limits how long SENTINEL waits for the leader. redis-py has a timeout of 100 ms in the example of its manual.

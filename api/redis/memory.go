@@ -30,7 +30,7 @@ func (c *conn) reserve(share *budget.Share, bytes int) bool {
 	return true
 }
 
-// keepsWaiting reports whether a command that hasn't got its turn lines up again. Redis clients don't retry, so it does that for them.
+// keepsWaiting reports whether a command that wasn't admitted goes back into the queue. Redis clients don't retry, so it does that for them.
 // It doesn't just stay in line, because then requests over HTTP, which give up sooner, would never reach the front.
 func (c *conn) keepsWaiting(began time.Time) bool {
 	return time.Since(began) < maxQueueTime && c.ctx.Err() == nil && !c.srv.cfg.Stale() && !c.clientLeft()
@@ -103,11 +103,11 @@ func (c *conn) keptBytes() (bytes int) {
 	return bytes
 }
 
-// ifFull says what a read does if its results need a place, and none is free.
+// ifFull says what a read does if its results need a slot, and none is free.
 type ifFull uint8
 
 const (
-	waitForPlace   ifFull = iota
+	waitForSlot    ifFull = iota
 	failAsTooLarge        // the caller splits the read, so that a pipeline's small reads don't wait
 	readAnyway            // the read is part of a logout, and its caller drops the results at once
 )
@@ -129,10 +129,10 @@ func (m *resultMeter) Await(ctx context.Context) error {
 	return m.results.Await(ctx)
 }
 
-// readOr is like read, but lets the caller choose what happens if no place is free.
+// readOr is like read, but lets the caller choose what happens if no slot is free.
 func (c *conn) readOr(instead ifFull, r session.ReadValues) (session.ValuesRead, error) {
 	c.ifFull = instead
-	defer func() { c.ifFull = waitForPlace }()
+	defer func() { c.ifFull = waitForSlot }()
 	return c.read(r)
 }
 

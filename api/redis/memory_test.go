@@ -43,8 +43,8 @@ func (c *connection) sendLater(commands ...[]string) {
 	synctest.Wait()
 }
 
-// withPlacesTaken runs a test in fake time, after taking all places of the budget for one kind and some sizes.
-func withPlacesTaken(t *testing.T, kind budget.Kind, sizes []int, test func(t *testing.T, s *served, p *pipes, release func())) {
+// withSlotsTaken runs a test in fake time, after taking all slots of the budget for one kind and some sizes.
+func withSlotsTaken(t *testing.T, kind budget.Kind, sizes []int, test func(t *testing.T, s *served, p *pipes, release func())) {
 	var shares []*budget.Share
 	inFakeTime(t, func(cfg *redis.Config) {
 		cfg.Budget = budget.New()
@@ -68,7 +68,7 @@ func TestMemory_CommandsWaitOnlyForTheirLike(t *testing.T) {
 	for name, c := range map[string]struct {
 		full     budget.Kind
 		commands [][]string
-		want     string // the last reply, if the command gets its place
+		want     string // the last reply, if the command gets its slot
 		waits    bool
 	}{
 		"large SET":             {budget.Saves, [][]string{{"SET", "k", large}}, "OK", true},
@@ -92,7 +92,7 @@ func TestMemory_CommandsWaitOnlyForTheirLike(t *testing.T) {
 				if c.full != budget.Results {
 					sizes = append(sizes, 64<<10)
 				}
-				withPlacesTaken(t, c.full, sizes, func(t *testing.T, s *served, p *pipes, release func()) {
+				withSlotsTaken(t, c.full, sizes, func(t *testing.T, s *served, p *pipes, release func()) {
 					s.fill(t, 1, len(large))
 					if freed {
 						time.AfterFunc(7*time.Second, release)
@@ -144,7 +144,7 @@ func TestMemory_WaitingCommandsHoldLittle(t *testing.T) {
 	}
 }
 
-func TestMemory_SlowClientsLoseTheirPlacesOnlyToOthers(t *testing.T) {
+func TestMemory_SlowClientsLoseTheirSlotsOnlyToOthers(t *testing.T) {
 	large := strings.Repeat("x", 500_000)
 	const key = "a-key-that-is-as-long-as-a-session's-0"
 	for name, c := range map[string]struct {
@@ -158,14 +158,14 @@ func TestMemory_SlowClientsLoseTheirPlacesOnlyToOthers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inFakeTime(t, nil, func(t *testing.T, s *served, p *pipes) {
 				s.fill(t, 1, len(large))
-				for range map[string]int{"GET": 16, "SET": 8}[c.command[0]] + 33 { // the places and the overflow pool
+				for range map[string]int{"GET": 16, "SET": 8}[c.command[0]] + 33 { // the slots and the overflow pool
 					slow := p.dial(t)
 					if name != "doesn't read" {
 						go func() { _, _ = io.Copy(io.Discard, slow.Conn) }()
 					}
 					go func() { _, _ = io.WriteString(slow.Conn, c.stalled) }()
 				}
-				time.Sleep(5*time.Second + time.Millisecond) // nobody needs their places yet
+				time.Sleep(5*time.Second + time.Millisecond) // nobody needs their slots yet
 				began := time.Now()
 				if got := p.dial(t).do(c.command...); strings.Contains(got, "error") || time.Since(began) != 99*time.Millisecond {
 					t.Errorf("got %.100s after %v", got, time.Since(began))
@@ -186,7 +186,7 @@ func TestMemory_SlowLinkLosesNoCommand(t *testing.T) {
 			inFakeTime(t, nil, func(t *testing.T, _ *served, p *pipes) {
 				p.dial(t).do("SET", "k", large)
 				var clients sync.WaitGroup
-				for range 60 { // more than the places and the overflow pool hold
+				for range 60 { // more than the slots and the overflow pool hold
 					client := p.dial(t)
 					clients.Go(func() {
 						go func() { _, _ = io.Copy(client.Conn, slowReader{strings.NewReader(c.command)}) }()
@@ -211,7 +211,7 @@ func (r slowReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func TestMemory_PipelineGivesItsPlaceBack(t *testing.T) {
+func TestMemory_PipelineGivesItsSlotBack(t *testing.T) {
 	inFakeTime(t, nil, func(t *testing.T, _ *served, p *pipes) {
 		const head, key = "*70000\r\n$6\r\nEXISTS\r\n", "$1\r\nk\r\n"
 		first, second := p.dial(t), p.dial(t)
@@ -290,21 +290,21 @@ func TestQueue_AbandonedChangeIsDropped(t *testing.T) {
 	var store queuedStore
 	inFakeTime(t, func(cfg *redis.Config) { store.Store, cfg.Store = cfg.Store, &store }, func(t *testing.T, _ *served, p *pipes) {
 		store.until = time.Now().Add(3 * time.Second)
-		gone, patient := p.dial(t), p.dial(t)
+		gone, staying := p.dial(t), p.dial(t)
 		gone.send("SET", "gone", "v")
 		gone.Close()
-		patient.send("SET", "kept", "v")
-		patient.send("EXISTS", "gone", "kept") // arrives while the SET waits
-		if set, found := patient.next(), patient.next(); set != "OK" || found != "(integer) 1" {
+		staying.send("SET", "kept", "v")
+		staying.send("EXISTS", "gone", "kept") // arrives while the SET waits
+		if set, found := staying.next(), staying.next(); set != "OK" || found != "(integer) 1" {
 			t.Errorf("SET got %s, and EXISTS got %s", set, found)
 		}
 		time.Sleep(time.Second)
-		patient.want("PONG", "PING")
+		staying.want("PONG", "PING")
 	})
 }
 
 func TestQueue_AbandonedUploadIsDropped(t *testing.T) {
-	withPlacesTaken(t, budget.Saves, []int{100_000}, func(t *testing.T, _ *served, p *pipes, release func()) {
+	withSlotsTaken(t, budget.Saves, []int{100_000}, func(t *testing.T, _ *served, p *pipes, release func()) {
 		time.AfterFunc(3*time.Second, release)
 		gone := p.dial(t)
 		gone.Send("SET", "gone", strings.Repeat("x", 100_000))
@@ -316,7 +316,7 @@ func TestQueue_AbandonedUploadIsDropped(t *testing.T) {
 }
 
 func TestMemory_FlaskLogoutDoesNotWait(t *testing.T) {
-	withPlacesTaken(t, budget.Results, []int{256 << 10}, func(t *testing.T, _ *served, p *pipes, _ func()) {
+	withSlotsTaken(t, budget.Results, []int{256 << 10}, func(t *testing.T, _ *served, p *pipes, _ func()) {
 		c, value := p.dial(t), flaskValue+strings.Repeat("x", 100_000)
 		c.want("OK", "SET", flaskKey, value, "EX", "3600")
 		began := time.Now()
@@ -329,7 +329,7 @@ func TestMemory_FlaskLogoutDoesNotWait(t *testing.T) {
 }
 
 func TestMemory_SmallPipelinedReadsDoNotWait(t *testing.T) {
-	withPlacesTaken(t, budget.Results, []int{256 << 10}, func(t *testing.T, _ *served, p *pipes, _ func()) {
+	withSlotsTaken(t, budget.Results, []int{256 << 10}, func(t *testing.T, _ *served, p *pipes, _ func()) {
 		c := p.dial(t)
 		var gets [][]string
 		for i := range 40 {

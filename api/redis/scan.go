@@ -149,7 +149,7 @@ func (c *conn) runKeys(args [][]byte) {
 		}
 		keys, cursor = append(keys, page...), next
 		if need := size + len(keys)*argumentBytes; !c.results.Fits(need) {
-			keys, cursor, size = nil, 0, 0 // begins again, so that smaller reads get its place during the wait
+			keys, cursor, size = nil, 0, 0 // begins again, so that smaller reads get its slot during the wait
 			if c.results.Release(); !c.reserve(&c.results, need) {
 				c.out.Error(errLoading)
 				return

@@ -30,11 +30,11 @@ func (d *Doctor) ExamineCluster(ctx context.Context) []health.Finding {
 	rejected, responded := errors.AsType[*remote.Rejection](err)
 	switch {
 	case responded && rejected.Status == http.StatusNotFound:
-		place := "by a load balancer that blocks /cluster/"
+		where := "by a load balancer that blocks /cluster/"
 		if slices.ContainsFunc(nodes, func(n probed) bool { return n.metrics != nil }) {
-			place = "at an --admin-addr"
+			where = "at an --admin-addr"
 		}
-		return append(found, health.Warning("status", remote.UseNodeAddr, "the state of the cluster is not served %s", place))
+		return append(found, health.Warning("status", remote.UseNodeAddr, "the state of the cluster is not served %s", where))
 	case responded && rejected.Status/100 == 4:
 		return append(found, health.Failure("status", "use a valid operator key; root on a node needs none: unset "+settings.Variable("key"), "%v", err))
 	case err != nil:

@@ -25,7 +25,7 @@ func (r *Rescue) Flags(f *settings.Flags) {
 	f.NamesVar(&r.addrs, "addr", nil, "nodes of the cluster, including those that may be down, HOST:PORT or a URL, separated by commas")
 	f.StringVar(&r.key, "key", "", "operator key; prefer setting "+settings.Variable("key"))
 	remote.ClusterKeyFlag(f, &r.keyFile)
-	f.PathPlacesVar(&r.dirs, "data-dir", "data directories of stopped nodes on this machine, separated by commas")
+	f.PositionalPathsVar(&r.dirs, "data-dir", "data directories of stopped nodes on this machine, separated by commas")
 	f.NamesVar(&r.survivors, "survivor", nil, "NODE:TERM:INDEX of stopped nodes on other machines, as holdfast rescue --data-dir prints it there")
 }
 
@@ -64,6 +64,6 @@ func parseSurvivor(text string) (survivor, error) {
 	if err != nil || one.confirmation() != text {
 		return one, fmt.Errorf("survivor %q: must be NODE:TERM:INDEX, as holdfast rescue --data-dir prints it", text)
 	}
-	one.place = one.id
+	one.label = one.id
 	return one, nil
 }

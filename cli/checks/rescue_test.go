@@ -19,20 +19,20 @@ func TestRescue_NamesNextStep(t *testing.T) {
 		return &clusterstatus.Status{Leader: leader, Cluster: "0123456702abcdef"}
 	}
 	runs := func(id string, term, index uint64) survivor {
-		return survivor{id: id, place: id + " (h-" + id + ")", term: term, index: index, voter: true, runs: true, until: at, dir: "/data/" + id}
+		return survivor{id: id, label: id + " (h-" + id + ")", term: term, index: index, voter: true, runs: true, until: at, dir: "/data/" + id}
 	}
 	apart := lost(runs("n3", 2, 9))
 	apart.status, apart.quorum = status(""), health.Quorum{Voters: 5, Up: 2, Apart: []string{"n4"}, Down: []string{"n1", "n2"}}
 	hangs := lost(runs("n3", 2, 9))
 	hangs.status, hangs.quorum = status(""), health.Quorum{Voters: 5, Up: 1, Apart: []string{"n5"}, Down: []string{"n1", "n2", "n4"}}
 	old := &rescueState{status: status("n1"), led: true, voters: []string{"n1", "n3"}, found: []survivor{
-		runs("n1", 3, 1), runs("n3", 3, 1), {id: "n2", place: "n2", dir: "/data/n2"},
+		runs("n1", 3, 1), runs("n3", 3, 1), {id: "n2", label: "n2", dir: "/data/n2"},
 	}}
 	demoted := &rescueState{status: status("s1"), led: true, voters: []string{"s1"}}
 	demoted.status.Members = []clusterstatus.Member{{ID: "s1", Voter: true, Demoted: true}, {ID: "s2", Demoted: true}}
 	pair := &rescueState{status: status("s1"), led: true, voters: []string{"s1", "s2"}}
 	pair.status.Members = []clusterstatus.Member{{ID: "s1", Voter: true}, {ID: "s2", Voter: true}}
-	beside := &rescueState{status: status("n1"), led: true, voters: []string{"n1", "n3", "n4"}, found: []survivor{{id: "n2", place: "n2 (this machine)"}}}
+	beside := &rescueState{status: status("n1"), led: true, voters: []string{"n1", "n3", "n4"}, found: []survivor{{id: "n2", label: "n2 (this machine)"}}}
 	beside.status.FailureTolerance = 1
 	unasked := &rescueState{status: status("n1"), led: true, voters: []string{"n1", "n3", "n4"}, silent: []string{"h:2 does not respond"}}
 	unasked.status.FailureTolerance = 1
@@ -50,7 +50,7 @@ func TestRescue_NamesNextStep(t *testing.T) {
 			"3 of 5 voters are down: n1, n2, n4. Writes fail.", "FIRST, try to start 1 of n1, n2, n4", "continue with n5", "after 2023-11-14T22:13:20Z may be lost",
 			"cp -a /data/n5 /data/n5-copy-2-11", "holdfast recover --data-dir /data/n5 --confirm n5:2:11", "Stop n3 (h-n3):",
 		}, ""},
-		{"a survivor on another machine", lost(survivor{id: "n5", place: "n5", term: 3, index: 4}, runs("n3", 2, 9)), []string{"continue with n5", "--data-dir DATA_DIR --confirm n5:3:4"}, ""},
+		{"a survivor on another machine", lost(survivor{id: "n5", label: "n5", term: 3, index: 4}, runs("n3", 2, 9)), []string{"continue with n5", "--data-dir DATA_DIR --confirm n5:3:4"}, ""},
 		{"a survivor that does not tell the end of its log", lost(runs("n3", 2, 9), runs("n5", 0, 0)), []string{"n5 may have newer data than the others", "rescue --data-dir DATA_DIR"}, "holdfast recover"},
 		{"data that cannot be used", lost(survivor{id: "n3", fault: "bad"}), []string{"n3 cannot be used: bad", "Restore a backup"}, "holdfast recover"},
 		{"a network that is cut", apart, []string{"The majority is not lost: 3 of 5 voters are running", "holdfast doctor --addr x"}, "holdfast recover"},

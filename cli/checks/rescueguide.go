@@ -54,7 +54,7 @@ func (g *guide) write() (done bool) {
 		case s.id == "":
 			missing = append(missing, id)
 		case !s.runs && s.fault == "" && !apart:
-			startable = append(startable, s.place)
+			startable = append(startable, s.label)
 		}
 	}
 	switch {
@@ -100,7 +100,7 @@ func (g *guide) leads() (done bool) {
 	}
 	for _, s := range g.found {
 		if !s.runs && !slices.Contains(stopped, s.id) {
-			stopped = append(stopped, s.place)
+			stopped = append(stopped, s.label)
 		}
 	}
 	if len(g.silent) > len(stopped) {
@@ -198,7 +198,7 @@ func (g *guide) steps(best survivor) {
 	running := slices.Clone(g.blank)
 	for _, s := range g.found {
 		if s.runs && s.id != best.id {
-			running = append(running, s.place)
+			running = append(running, s.label)
 		}
 	}
 	g.say("1. Keep all other nodes stopped, and do not change their data: otherwise two clusters could serve the same users.")
@@ -206,7 +206,7 @@ func (g *guide) steps(best survivor) {
 		g.say("   Stop %s:", strings.Join(running, ", "))
 		g.run(stopCommand)
 	}
-	g.say("2. On %s: stop the node, copy its data directory, recover it, and start it:", best.place)
+	g.say("2. On %s: stop the node, copy its data directory, recover it, and start it:", best.label)
 	dir := cmp.Or(best.dir, unknownDir)
 	saved := fmt.Sprintf("%s-copy-%d-%d", strings.TrimRight(dir, "/"), best.term, best.index)
 	g.run(stopCommand, "cp -a "+output.ShellQuote(dir)+" "+output.ShellQuote(saved), datadir.RecoverCommand(dir, best.confirmation()), startCommand)

@@ -19,7 +19,7 @@ import (
 // survivor is a node that still has its data.
 type survivor struct {
 	id          string
-	place       string    // the id, and the machine if it is known
+	label       string    // the id, and the machine if it is known
 	dir         string    // empty if unknown
 	term, index uint64    // of the last entry in its log; 0 if unknown
 	until       time.Time // the data contain every write that was acknowledged before this time; zero if unknown
@@ -110,7 +110,7 @@ func (w *rescueState) addMembers(status *clusterstatus.Status) {
 		default:
 			until, _ := time.Parse(time.RFC3339Nano, m.AppliedAt) // zero if the node does not report it
 			w.add(survivor{
-				id: m.ID, place: fmt.Sprintf("%s (%s)", m.ID, hostOf(m.ClusterAddr)), dir: m.DataDir,
+				id: m.ID, label: fmt.Sprintf("%s (%s)", m.ID, hostOf(m.ClusterAddr)), dir: m.DataDir,
 				term: m.LastLogTerm, index: m.LastLogIndex, until: until, voter: m.Voter, runs: true,
 			})
 		}
@@ -127,7 +127,7 @@ func (w *rescueState) addStopped(dir string) error {
 	if err != nil {
 		return fmt.Errorf("data-dir %s: not a node's data directory, or not readable: %w", dir, err)
 	}
-	one := survivor{id: seen.NodeID, place: seen.NodeID + " (this machine)", dir: dir}
+	one := survivor{id: seen.NodeID, label: seen.NodeID + " (this machine)", dir: dir}
 	var words cluster.RecoverySummary
 	err = datadir.WithRecovery(dir, "", func(r *cluster.Recovery) error {
 		words = r.Summary()

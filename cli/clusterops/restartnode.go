@@ -29,14 +29,14 @@ func restartCommand(template string, m clusterstatus.Member) (string, error) {
 	if err != nil {
 		host = m.ClusterAddr
 	}
-	for place, text := range map[string]string{"{node}": m.ID, "{host}": host} {
-		if !strings.Contains(template, place) {
+	for placeholder, text := range map[string]string{"{node}": m.ID, "{host}": host} {
+		if !strings.Contains(template, placeholder) {
 			continue
 		}
 		if !shellSafe.MatchString(text) {
-			return "", fmt.Errorf("command: %s for node %q would be %q, which is not safe in a shell command: restart this node yourself", place, m.ID, text)
+			return "", fmt.Errorf("command: %s for node %q would be %q, which is not safe in a shell command: restart this node yourself", placeholder, m.ID, text)
 		}
-		template = strings.ReplaceAll(template, place, text)
+		template = strings.ReplaceAll(template, placeholder, text)
 	}
 	return template, nil
 }

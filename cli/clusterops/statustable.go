@@ -78,11 +78,11 @@ func troubles(s clusterstatus.Status) []string {
 		if m.Healthy || m.Detail == "" || s.Leader == "" && m.State != clusterstatus.StateDown {
 			continue
 		}
-		place := ""
+		where := ""
 		if m.State == clusterstatus.StateDown && m.ClusterAddr != "" {
-			place = " at " + m.ClusterAddr
+			where = " at " + m.ClusterAddr
 		}
-		lines = append(lines, output.Printable(m.ID+place+": "+m.Detail))
+		lines = append(lines, output.Printable(m.ID+where+": "+m.Detail))
 	}
 	return lines
 }

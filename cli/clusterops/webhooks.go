@@ -186,10 +186,10 @@ func DeleteWebhook(ctx context.Context, r *remote.Remote, stdout io.Writer, id s
 
 // TestWebhook sends a test event. It returns output.ErrReported if the receiver does not accept it.
 func TestWebhook(ctx context.Context, r *remote.Remote, stdout io.Writer, id string) error {
-	patient := *r
-	patient.ExtraTime = webhooks.SendTimeout
+	longer := *r
+	longer.ExtraTime = webhooks.SendTimeout
 	var tested webhooks.Tested
-	if err := patient.Ask(ctx, http.MethodPost, webhookPath(id, "test/"), &tested); err != nil {
+	if err := longer.Ask(ctx, http.MethodPost, webhookPath(id, "test/"), &tested); err != nil {
 		return err
 	}
 	if r.Output == output.JSON {

@@ -313,7 +313,7 @@ func (e *EraseUser) advise(ctx context.Context, r *remote.Remote, c output.Conso
 	switch {
 	case len(e.namespaces) > 0:
 		if len(without(e.namespaces, found.Doubtful)) < len(e.namespaces) {
-			heading += " (" + namesakeWarning(without(found.Doubtful, without(found.Doubtful, e.namespaces))) + ")"
+			heading += " (" + sharedIDWarning(without(found.Doubtful, without(found.Doubtful, e.namespaces))) + ")"
 		}
 		return heading + ":" + command(namespacesFlag(without(e.namespaces, found.Foreign)))
 	case len(found.Doubtful) == 0:
@@ -321,7 +321,7 @@ func (e *EraseUser) advise(ctx context.Context, r *remote.Remote, c output.Conso
 	}
 	own := without(possible, found.Doubtful)
 	advice := heading + ", but keep the items in " + output.Listed(found.Doubtful) + ":" + command(namespacesFlag(own)) +
-		"\nTo also erase those items (" + namesakeWarning(found.Doubtful) + "), " + onlyTheirApps + ":"
+		"\nTo also erase those items (" + sharedIDWarning(found.Doubtful) + "), " + onlyTheirApps + ":"
 	for _, namespace := range found.Doubtful {
 		advice += command(namespacesFlag(slices.Concat(own, []string{namespace})))
 	}
@@ -380,7 +380,7 @@ func describeErased(w io.Writer, verb, user string, counts *operator.Erased) {
 		fmt.Fprintf(w, "NOT covered: the items in %s. If they are this person's, name them in --namespaces\n", output.Listed(left))
 	}
 	if len(counts.Doubtful) > 0 {
-		fmt.Fprintf(w, "Careful: %s\n", namesakeWarning(counts.Doubtful))
+		fmt.Fprintf(w, "Careful: %s\n", sharedIDWarning(counts.Doubtful))
 	}
 	if len(counts.Foreign) > 0 {
 		fmt.Fprintf(w, "Somebody else's: the items in %s, which only other apps' keys have\n", output.Listed(counts.Foreign))

@@ -36,9 +36,9 @@ func (e *Events) Follow(ctx context.Context, c output.Console) error {
 		}
 	}
 	last, wait := e.since, firstStreamPause
-	for turn := 0; ctx.Err() == nil; turn++ {
+	for attempt := 0; ctx.Err() == nil; attempt++ {
 		before := last
-		err := e.followOne(ctx, c.Out, e.Addrs[turn%len(e.Addrs)], &last)
+		err := e.followOne(ctx, c.Out, e.Addrs[attempt%len(e.Addrs)], &last)
 		if rejected, ok := errors.AsType[*remote.Rejection](err); ok && rejected.Status < http.StatusInternalServerError && rejected.Status != http.StatusTooManyRequests {
 			return err
 		}

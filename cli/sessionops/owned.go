@@ -34,19 +34,19 @@ func (o ownedItems) say(c output.Console, who target) {
 		fmt.Fprintf(c.Err, "NOT covered: the items of %s in %s. %s\n", typed(who.User), output.Listed(o.Owned), remedy)
 	}
 	if len(o.Doubtful) > 0 {
-		fmt.Fprintf(c.Err, "Careful: %s\n", namesakeWarning(o.Doubtful))
+		fmt.Fprintf(c.Err, "Careful: %s\n", sharedIDWarning(o.Doubtful))
 	}
 	if o.Hidden {
 		fmt.Fprintf(c.Err, "Not checked: unlinked items in namespaces that this key can't access. %s\n", remedy)
 	}
 }
 
-// namesakeWarning says what it costs to name namespaces that are in doubt.
-func namesakeWarning(doubtful []string) string {
+// sharedIDWarning says what it costs to name namespaces that are in doubt.
+func sharedIDWarning(doubtful []string) string {
 	return "naming " + output.Listed(doubtful) + " in --namespaces also deletes the items of anybody else with this ID there"
 }
 
-// onlyTheirApps precedes one command for each namespace in doubt. A single command would also name the namesake's app.
+// onlyTheirApps precedes one command for each namespace in doubt. A single command would also name the other user's app.
 const onlyTheirApps = "only for a namespace that this person's app uses"
 
 // check returns an error if a logout with these namespaces has left items that the operator may have meant.

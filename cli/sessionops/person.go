@@ -202,19 +202,19 @@ func (u purpose) findPerson(
 	if err != nil {
 		return nil, err
 	}
-	match, namesakes := people[0], peopleOf(slices.DeleteFunc(sessions, isElsewhere))
+	match, withSameID := people[0], peopleOf(slices.DeleteFunc(sessions, isElsewhere))
 	isMatch := func(p *person) bool { return p.sessions[0].personsTenant() == match.sessions[0].personsTenant() }
-	isShared := slices.ContainsFunc(namesakes, func(p *person) bool { return !isMatch(p) })
-	if i := slices.IndexFunc(namesakes, isMatch); i >= 0 { // otherwise the sessions have just ended
-		match = namesakes[i]
+	isShared := slices.ContainsFunc(withSameID, func(p *person) bool { return !isMatch(p) })
+	if i := slices.IndexFunc(withSameID, isMatch); i >= 0 { // otherwise the sessions have just ended
+		match = withSameID[i]
 	}
 	switch {
 	case tenant != "":
 		match.hasKey = new(true) // limits the logout to that tenant, whether it has a key or not
-	case match.hasKey == nil && slices.ContainsFunc(namesakes, func(p *person) bool { return p.hasKey != nil }):
+	case match.hasKey == nil && slices.ContainsFunc(withSameID, func(p *person) bool { return p.hasKey != nil }):
 		match.hasKey = new(false) // the only tenant key has left the keys file, so the node has marked only its sessions
 	case match.hasKey == nil && isShared:
-		writePeople(c.Err, namesakes)
+		writePeople(c.Err, withSameID)
 		return nil, u.doubt("the user ID that %s matches also has sessions in another tenant, "+
 			"where it may be somebody else: "+
 			`for all tenants, run "holdfast sessions %s USER" with that ID; for one, add --tenant-id`, wanted, u.verb)

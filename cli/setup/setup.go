@@ -89,11 +89,11 @@ func Plan(given map[string]string, environ []string, restore bool) (*Node, error
 	}
 	var faults []error
 	n.Config, faults = config.Parse(nil, slices.Concat(environ, n.planned.Variables()))
-	return n, errors.Join(append(faults, n.Validate(), n.checkPlaces())...)
+	return n, errors.Join(append(faults, n.Validate(), n.checkPaths())...)
 }
 
-// checkPlaces returns an error if the cluster key would be lost with the container, or copied with the data.
-func (n *Node) checkPlaces() error {
+// checkPaths returns an error if the cluster key would be lost with the container, or copied with the data.
+func (n *Node) checkPaths() error {
 	if isInside(n.DataDir, n.ClusterKeyFile) {
 		return errors.New("cluster-key-file: must be outside data-dir, so that a copy of the data doesn't include its key")
 	}

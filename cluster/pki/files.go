@@ -20,8 +20,8 @@ const (
 	// lookInterval is the minimum time between two looks at certificate files that have not
 	// caused a rejection.
 	lookInterval = time.Second
-	// lookPatience is how long after the start of a look handshakes stop waiting for it. The files may be on a hung mount.
-	lookPatience = 500 * time.Millisecond
+	// fileCheckTimeout limits how long handshakes wait for a check of the files. The files may be on a hung mount.
+	fileCheckTimeout = 500 * time.Millisecond
 	// maxReads is how often the files are read if they change at the same time.
 	maxReads = 3
 	// maxVerdicts is the maximum number of nodes about which an ownFiles remembers whether
@@ -82,7 +82,7 @@ type ownFiles struct {
 	mu      sync.Mutex // never held during file access
 	current material
 	looked  time.Time
-	looking <-chan struct{} // nil unless a look is running; closed at its end or after lookPatience
+	looking <-chan struct{} // nil unless a look is running; closed at its end or after fileCheckTimeout
 	// reread is the pool at the last call of Reread.
 	reread *x509.CertPool
 	// verdicts contains the last logged result of the check of each other node's certificate:
@@ -112,7 +112,7 @@ func (o *ownFiles) latest(now time.Time, maxAge time.Duration) material {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.looking == nil && now.Sub(o.looked).Abs() >= maxAge {
-		ctx, done := context.WithTimeout(context.Background(), lookPatience)
+		ctx, done := context.WithTimeout(context.Background(), fileCheckTimeout)
 		o.looked, o.looking = now, ctx.Done()
 		go func() {
 			defer done()

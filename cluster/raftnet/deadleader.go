@@ -18,12 +18,12 @@ import (
 // off is still replaced after the election timeout.
 //
 // A node with a slow disk waits for that timeout too. Its request for votes wouldn't arrive before
-// the next follower's turn, and without a pre-vote, they would split the votes.
+// the next follower starts its election, and without a pre-vote, they would split the votes.
 func (g *Transport) watchLeader() {
 	for {
 		select {
 		case peer := <-g.stream.ended:
-			if g.follows(peer) && !g.hasSlowDisk() && g.hasEnded(peer) && g.awaitTurn(peer) {
+			if g.follows(peer) && !g.hasSlowDisk() && g.hasEnded(peer) && g.staggerElection(peer) {
 				g.startElection()
 			}
 		case <-g.stop:
@@ -40,7 +40,7 @@ func (g *Transport) startElection() {
 	now := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
 	select {
 	case g.consume <- raft.RPC{Command: now, RespChan: started}:
-	case <-time.After(g.turn): // Raft is busy, perhaps with a snapshot, and a late election would depose the next leader
+	case <-time.After(g.stagger): // Raft is busy, perhaps with a snapshot, and a late election would depose the next leader
 		return
 	case <-g.stop:
 		return
@@ -81,16 +81,16 @@ func (g *Transport) hasEnded(id string) bool {
 	return false
 }
 
-// awaitTurn lets the followers start their elections one after another. If they started at
+// staggerElection lets the followers start their elections one after another. If they started at
 // the same time, each would vote for itself. It reports false if this node has meanwhile
 // begun to vote for another one or heard from a new leader, or if the transport was closed.
-func (g *Transport) awaitTurn(leader string) bool {
+func (g *Transport) staggerElection(leader string) bool {
 	began := time.Now()
 	others := slices.DeleteFunc(g.voters(), func(id string) bool { return id == leader })
 	slices.Sort(others)
 	r := g.raft.Load()
-	turn := g.turn + VoteSyncs*g.elections.SyncTime()
-	waited := g.sleep(time.Duration(slices.Index(others, g.stream.id)) * turn)
+	delay := g.stagger + VoteSyncs*g.elections.SyncTime()
+	waited := g.sleep(time.Duration(slices.Index(others, g.stream.id)) * delay)
 	if _, id := r.LeaderWithID(); id != "" && string(id) != leader {
 		return false
 	}

@@ -118,7 +118,7 @@ func (s *incomingSnapshot) Read(p []byte) (int, error) {
 			select {
 			case <-done:
 				return
-			case <-time.After(s.transport.turn):
+			case <-time.After(s.transport.stagger):
 			}
 		}
 		s.transport.stream.interrupt(s.leader)

@@ -37,11 +37,11 @@ func (c *logCache) get(index uint64, into *raft.Log) bool {
 	if len(c.entries) == 0 {
 		return false
 	}
-	place := index - c.entries[0].Index
-	if place >= uint64(len(c.entries)) || c.entries[place].Index != index {
+	offset := index - c.entries[0].Index
+	if offset >= uint64(len(c.entries)) || c.entries[offset].Index != index {
 		return false
 	}
-	*into = *c.entries[place]
+	*into = *c.entries[offset]
 	return true
 }
 

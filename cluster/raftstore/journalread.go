@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// readJournal returns the entries of a journal that begins at the given place.
+// readJournal returns the entries of a journal that begins at the given position.
 func readJournal(path string, at journalStart, halfBytes int64) (logs []*raft.Log, err error) {
 	file, err := os.Open(path)
 	if errors.Is(err, os.ErrNotExist) {

@@ -39,10 +39,10 @@ type Store struct {
 
 	verified map[uint64]uint64 // the terms of the entries that Open has verified, by index; until LogStore.Verify uses them
 
-	path         string // of the journal
-	halfBytes    int64
-	file         durable.Place                 // of raft.db
-	journalPlace atomic.Pointer[durable.Place] // nil without a journal
+	path      string // of the journal
+	halfBytes int64
+	file      durable.FileID                 // of raft.db
+	journalID atomic.Pointer[durable.FileID] // nil without a journal
 
 	// Moves and deletions hold transactions during each of their transactions. Writes of the
 	// term and the vote hold it for reading. So such a write waits for one transaction at
@@ -70,7 +70,7 @@ type Store struct {
 func newStore(file *raftboltdb.BoltStore, dir string, readOnly bool, halfBytes int64) (*Store, error) {
 	s := &Store{BoltStore: file, path: filepath.Join(dir, JournalFile), halfBytes: halfBytes}
 	var err error
-	if s.file, err = durable.PlaceOf(filepath.Join(dir, LogFile)); err != nil {
+	if s.file, err = durable.FileIDOf(filepath.Join(dir, LogFile)); err != nil {
 		return nil, err
 	}
 	at, err := s.journalStart()
@@ -133,7 +133,7 @@ func checkFollows(a, b *raft.Log) error {
 	return fmt.Errorf("%w: entry %d of term %d comes after entry %d of term %d", ErrCorrupt, b.Index, b.Term, a.Index, a.Term)
 }
 
-// journalStart returns the place of the oldest append whose entries are not all in raft.db.
+// journalStart returns the position of the oldest append whose entries are not all in raft.db.
 // Its id is 0 if there is no journal.
 func (s *Store) journalStart() (at journalStart, err error) {
 	stored, err := s.BoltStore.Get(KeyJournal)
@@ -162,8 +162,8 @@ func (s *Store) setJournalStart(at journalStart) error {
 // CheckFiles returns an error if raft.db or the journal is no longer in the data directory.
 func (s *Store) CheckFiles() error {
 	err := s.file.Check()
-	if place := s.journalPlace.Load(); place != nil {
-		err = errors.Join(err, place.Check())
+	if id := s.journalID.Load(); id != nil {
+		err = errors.Join(err, id.Check())
 	}
 	return err
 }
@@ -176,7 +176,7 @@ func (s *Store) removeJournal() error {
 	if s.CheckFiles() != nil {
 		return nil // somebody has deleted the journal, or put that of another log in its place
 	}
-	s.journalPlace.Store(nil)
+	s.journalID.Store(nil)
 	return os.Remove(s.path)
 }
 
@@ -188,11 +188,11 @@ func (s *Store) openJournal() error {
 		return err
 	}
 	s.journal = journal
-	place, err := durable.NewPlace(journal.file)
+	file, err := durable.NewFileID(journal.file)
 	if err != nil {
 		return err
 	}
-	s.journalPlace.Store(&place)
+	s.journalID.Store(&file)
 	crashpoint.Pass("cluster/journal created")
 	return s.setJournalStart(journal.begins)
 }

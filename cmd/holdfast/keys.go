@@ -66,8 +66,8 @@ func (k *keysFlags) nameFlag(f *settings.Flags) {
 	f.StringVar(&k.name, "name", "", "name of the key's owner")
 }
 
-// checkPlace returns an error unless the command can reach what it works on.
-func (k *keysFlags) checkPlace() error {
+// checkTarget returns an error unless the command can reach what it works on.
+func (k *keysFlags) checkTarget() error {
 	if k.inFile() {
 		return nil
 	}
@@ -127,7 +127,7 @@ func (p *program) keysCreateVerb() *cobra.Command {
 		check: func() error {
 			_, limits := k.key()
 			return errors.Join(
-				k.checkPlace(),
+				k.checkTarget(),
 				settings.OneOf("role", k.role, "service", "operator", "support", "redis", "backup"),
 				settings.Required("name", k.name),
 				limits)
@@ -174,7 +174,7 @@ func (p *program) keysListVerb() *cobra.Command {
 			k.fileFlag(f)
 		},
 		check: func() error {
-			return errors.Join(k.checkPlace(), settings.OneOf("output", k.Output, output.Table, output.JSON))
+			return errors.Join(k.checkTarget(), settings.OneOf("output", k.Output, output.Table, output.JSON))
 		},
 		run: func(ctx context.Context, _ []string) error {
 			if !k.inFile() {
@@ -229,7 +229,7 @@ func (p *program) keysRevokeVerb() *cobra.Command {
 			k.NodeFlags(f)
 			k.fileFlag(f)
 		},
-		check: k.checkPlace,
+		check: k.checkTarget,
 		run: func(ctx context.Context, args []string) error {
 			if k.name != "" {
 				args = append(args, k.name)

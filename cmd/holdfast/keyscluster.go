@@ -24,10 +24,10 @@ import (
 const (
 	keysPath = "/cluster/keys/"
 
-	// keysPatience is how long a command goes on trying to change the keys. A new cluster needs some seconds to elect its
+	// keysTimeout is how long a command goes on trying to change the keys. A new cluster needs some seconds to elect its
 	// first leader and to reach the feature level for keys.
-	keysPatience = 30 * time.Second
-	keysPause    = 250 * time.Millisecond
+	keysTimeout = 30 * time.Second
+	keysPause   = 250 * time.Millisecond
 )
 
 // keyList is the response to GET /cluster/keys/.
@@ -49,7 +49,7 @@ func isFinal(err error) bool {
 
 // changeKeys sends a request that changes the keys, again and again until a node can execute it.
 func (p *program) changeKeys(ctx context.Context, k *keysFlags, method, path string, in any) error {
-	ctx, cancel := context.WithTimeout(ctx, keysPatience)
+	ctx, cancel := context.WithTimeout(ctx, keysTimeout)
 	defer cancel()
 	var reason error
 	for {
@@ -58,7 +58,7 @@ func (p *program) changeKeys(ctx context.Context, k *keysFlags, method, path str
 			return err
 		}
 		if reason == nil {
-			fmt.Fprintf(p.stderr, "Trying for %s, because %v\n", duration.Format(keysPatience), err)
+			fmt.Fprintf(p.stderr, "Trying for %s, because %v\n", duration.Format(keysTimeout), err)
 		}
 		if ctx.Err() == nil {
 			reason = err

@@ -206,8 +206,8 @@ func (w *peopleWorld) populate(user string) *sharedID {
 	return id
 }
 
-// rareIDs stores what chance seldom does: in the first app, a person with only items and no namesake, and a person with
-// only events beside a namesake.
+// rareIDs stores what chance seldom does: in the first app, a person with only items and an ID of their own, and a person with
+// only events, whose ID is shared.
 func (w peopleWorld) rareIDs(seed uint64) []*sharedID {
 	w.rng = rand.New(rand.NewPCG(seed, 1))
 	alone, beside := &sharedID{peopleWorld: &w, user: "alone"}, &sharedID{peopleWorld: &w, user: "beside"}

@@ -231,7 +231,7 @@ func (k *keysToRestore) addTo(want *session.Restore) error {
 type identityFlag struct{ paths []string }
 
 func (i *identityFlag) declare(f *settings.Flags) {
-	f.PathPlacesVar(&i.paths, "identity", "files with the age private keys for an encrypted backup; - for standard input")
+	f.PositionalPathsVar(&i.paths, "identity", "files with the age private keys for an encrypted backup; - for standard input")
 }
 
 func (i *identityFlag) read(archivePath string) (encryption.Identities, error) {

@@ -67,7 +67,7 @@ func TestSessionsVerbs_FindAPersonByEmail(t *testing.T) {
 		return n.says(code, strings.Fields("sessions "+command), texts...)
 	}
 	ada := n.logIn(n.shop, `{"user_id":"53","email":"ada@example.org"}`)
-	namesake := n.logIn(n.Cluster.Service, `{"user_id":"53","email":"zoe@example.org"}`)
+	otherUser := n.logIn(n.Cluster.Service, `{"user_id":"53","email":"zoe@example.org"}`)
 	left := n.logIn(n.shop, `{"user_id":"6","email":"out@example.org"}`)
 	n.Ask("DELETE", "/api/sessions/current/", "Session "+left, "")
 	twin := n.logIn(n.shop, `{"user_id":"7","email":"twin@example.org"}`)
@@ -96,7 +96,7 @@ func TestSessionsVerbs_FindAPersonByEmail(t *testing.T) {
 	if n.accepts(ada) || !n.accepts(twin) {
 		t.Error("the wrong session has ended")
 	}
-	if !n.accepts(namesake) {
+	if !n.accepts(otherUser) {
 		t.Error("somebody else with the same ID was erased")
 	}
 }

@@ -57,19 +57,19 @@ func (f *Flags) readFile(r *Reading, path string) {
 		if flag.Changed {
 			continue
 		}
-		place := fmt.Sprintf("%s in %s", key, path)
+		source := fmt.Sprintf("%s in %s", key, path)
 		value, err := nodeValue(&node)
 		if err != nil {
-			r.fault(key, "%s: %w", place, err)
+			r.fault(key, "%s: %w", source, err)
 			continue
 		}
 		r.literal[key] = fmt.Sprint(value)
 		if l, ok := flag.Value.(*list); ok && !l.names && isList(&node) {
 			l.add(listEntries(&node))
-			f.remember(r, flag, place)
+			f.remember(r, flag, source)
 			continue
 		}
-		f.assign(r, flag, place, sourceText(&node))
+		f.assign(r, flag, source, sourceText(&node))
 	}
 }
 

@@ -77,8 +77,8 @@ func (f *Flags) checkEmpty(r *Reading, name string) {
 	if flag := f.set.Lookup(name); flag.Changed && !isEmpty(flag) {
 		delete(r.empty, name)
 	}
-	if place, remedy := r.empty[name], f.needValue[name]; place != "" && remedy != "" && !r.mayBeEmpty(name) {
-		r.fault(name, "%s: must not be empty: %s", place, remedy)
+	if source, remedy := r.empty[name], f.needValue[name]; source != "" && remedy != "" && !r.mayBeEmpty(name) {
+		r.fault(name, "%s: must not be empty: %s", source, remedy)
 	}
 }
 
@@ -97,8 +97,8 @@ func isEmpty(flag *pflag.Flag) bool {
 
 // WarnIfEmpty adds a warning if a setting was given without a value, as happens when a script or a template lacks a variable.
 func (r *Reading) WarnIfEmpty(setting, consequence string) {
-	if place := r.empty[setting]; place != "" && (r.flags.needValue[setting] == "" || r.mayBeEmpty(setting)) {
-		r.Warnings = append(r.Warnings, Note{setting, place + " is empty, so " + consequence, "give it a value, or remove it"})
+	if source := r.empty[setting]; source != "" && (r.flags.needValue[setting] == "" || r.mayBeEmpty(setting)) {
+		r.Warnings = append(r.Warnings, Note{setting, source + " is empty, so " + consequence, "give it a value, or remove it"})
 	}
 }
 
@@ -120,25 +120,25 @@ func (f *Flags) IsSet(name string) bool { return f.set.Lookup(name).Changed }
 func (f *Flags) exists(name string) bool { return name != "help" && f.set.Lookup(name) != nil }
 
 // assign sets a setting from a text. Error messages say where the text was found.
-func (f *Flags) assign(r *Reading, flag *pflag.Flag, place, text string) {
+func (f *Flags) assign(r *Reading, flag *pflag.Flag, source, text string) {
 	if err := flag.Value.Set(text); err != nil {
 		if comment.MatchString(text) {
 			err = errComment
 		}
-		r.fault(flag.Name, "%s: %w", place, err)
+		r.fault(flag.Name, "%s: %w", source, err)
 		return
 	}
 	if containsNumber(flag) {
 		warnOfOtherReading(r, flag, text)
 	}
-	f.remember(r, flag, place)
+	f.remember(r, flag, source)
 }
 
 // remember records that the user has set a flag. If its value is empty, it also records where.
-func (f *Flags) remember(r *Reading, flag *pflag.Flag, place string) {
+func (f *Flags) remember(r *Reading, flag *pflag.Flag, source string) {
 	flag.Changed = true
 	if isEmpty(flag) {
-		r.empty[flag.Name] = place
+		r.empty[flag.Name] = source
 	}
 }
 
@@ -167,10 +167,10 @@ func warnOfOtherReading(r *Reading, flag *pflag.Flag, text string) {
 // assignArgument sets a setting from a text from the command line or the environment. The argument "typed" is the text before
 // quotes were removed. assignArgument warns about a list that ends with a comma: shells and systemd
 // split arguments at spaces, so that an unquoted "role, plan" arrives as "role,".
-func (f *Flags) assignArgument(r *Reading, flag *pflag.Flag, place, text, typed string) {
-	f.assign(r, flag, place, text)
+func (f *Flags) assignArgument(r *Reading, flag *pflag.Flag, source, text, typed string) {
+	f.assign(r, flag, source, text)
 	r.literal[flag.Name] = typed
-	if l, ok := flag.Value.(*list); ok && !l.places && strings.HasSuffix(typed, ",") {
+	if l, ok := flag.Value.(*list); ok && !l.positional && strings.HasSuffix(typed, ",") {
 		r.Warn(flag.Name, "put the whole list in quotes, or remove the comma", "ends with a comma: entries after a space may be lost")
 	}
 }

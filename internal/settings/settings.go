@@ -230,15 +230,15 @@ func (f *Flags) NamesVar(p *[]string, name string, def []string, usage string) {
 	f.set.Var(&list{target: p, names: true}, name, usage)
 }
 
-// PlacesVar declares a list whose entries belong to those of another list by their position: the first --jwt-jwks-url
+// PositionalVar declares a list whose entries belong to those of another list by their position: the first --jwt-jwks-url
 // belongs to the first --jwt-issuer. So empty entries are kept.
-func (f *Flags) PlacesVar(p *[]string, name string, usage string) {
-	f.set.Var(&list{target: p, places: true}, name, usage)
+func (f *Flags) PositionalVar(p *[]string, name string, usage string) {
+	f.set.Var(&list{target: p, positional: true}, name, usage)
 }
 
-// PathPlacesVar is PlacesVar for names of files or directories.
-func (f *Flags) PathPlacesVar(p *[]string, name string, usage string) {
-	f.set.Var(&list{target: p, places: true}, name, usage)
+// PositionalPathsVar is PositionalVar for names of files or directories.
+func (f *Flags) PositionalPathsVar(p *[]string, name string, usage string) {
+	f.set.Var(&list{target: p, positional: true}, name, usage)
 	f.paths[name] = func() []*string {
 		paths := make([]*string, len(*p))
 		for i := range *p {
@@ -275,14 +275,14 @@ func identity(text string) string { return text }
 // list is a setting with several values. It implements pflag.Value. A flag that is given several times appends to the
 // list.
 type list struct {
-	target *[]string
-	places bool     // keep empty entries, because the positions of the entries matter
-	names  bool     // white space separates entries, as commas do
-	ids    bool     // a # after a blank begins a comment, unless quotes may protect it
-	files  bool     // the path of an existing file is one entry, whatever it contains
-	groups bool     // quotes around the whole text make it one entry
-	words  bool     // the entries are words, whose case does not matter
-	typed  []string // all entries so far, including the empty ones
+	target     *[]string
+	positional bool     // keep empty entries, because the positions of the entries matter
+	names      bool     // white space separates entries, as commas do
+	ids        bool     // a # after a blank begins a comment, unless quotes may protect it
+	files      bool     // the path of an existing file is one entry, whatever it contains
+	groups     bool     // quotes around the whole text make it one entry
+	words      bool     // the entries are words, whose case does not matter
+	typed      []string // all entries so far, including the empty ones
 }
 
 func (l *list) Type() string { return "stringSlice" }
@@ -342,7 +342,7 @@ func (l *list) add(entries []string) {
 		if l.words {
 			entry = word(entry)
 		}
-		if entry != "" || l.places && len(l.typed) > 1 {
+		if entry != "" || l.positional && len(l.typed) > 1 {
 			kept = append(kept, entry)
 		}
 	}

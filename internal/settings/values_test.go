@@ -291,7 +291,7 @@ func TestHelp_MatchesPflag(t *testing.T) {
 	theirs.StringSliceVar(&list, "list", []string{"a", "b"}, "x")
 	ours.StringSliceVar(&list, "list", []string{"a", "b"}, "x")
 	theirs.StringSliceVar(&empty, "empty", nil, "x")
-	ours.PlacesVar(&empty, "empty", "x")
+	ours.PositionalVar(&empty, "empty", "x")
 	theirs.BoolVarP(&yes, "yes", "y", false, "x")
 	ours.BoolVarP(&yes, "yes", "y", false, "x")
 	if diff := cmp.Diff(theirs.FlagUsages(), set.FlagUsages()); diff != "" {

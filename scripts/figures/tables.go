@@ -183,8 +183,8 @@ func latency() string {
 	return table([]string{
 		"Per login, at 500 per second | Holdfast | NATS | Ratio",
 		"Median latency | " + compared("bench", "create-at-500", "Holdfast", "nats", p50, milliseconds),
-		"99th percentile, median turn | " + compared("bench", "create-at-500", "Holdfast", "nats", p99, milliseconds),
-		"99th percentile, all turns | " + turns("Holdfast") + " | " + turns("nats") + " | ",
+		"99th percentile, median round | " + compared("bench", "create-at-500", "Holdfast", "nats", p99, milliseconds),
+		"99th percentile, all rounds | " + turns("Holdfast") + " | " + turns("nats") + " | ",
 		"CPU time | " + compared("bench", "create-at-500", "Holdfast", "nats", cpu, milliseconds),
 	})
 }

@@ -55,7 +55,7 @@ func (s *Schedule) remember(ctx context.Context, name string, damage error) {
 	if damage != nil {
 		s.cfg.Logger.Error("a backup is damaged: check its disk", "file", path, "error", damage)
 	}
-	err := s.folder.do(ctx, folderPatience, func() error {
+	err := s.folder.do(ctx, folderTimeout, func() error {
 		if damage == nil {
 			return datadir.RemoveIfThere(path + markSuffix)
 		}

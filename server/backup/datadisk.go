@@ -33,7 +33,7 @@ type dataDisk struct {
 // their own numbers, but share their space.
 func (s *Schedule) sharedDisk(ctx context.Context) *dataDisk {
 	before := s.cfg.Room.Measure()
-	free, err := try(ctx, s.folder, folderPatience, func() (int64, error) { return s.freeBytes(s.folder.path) })
+	free, err := try(ctx, s.folder, folderTimeout, func() (int64, error) { return s.freeBytes(s.folder.path) })
 	now := s.cfg.Room.Measure()
 	if err != nil || now.Size == 0 || free < min(before.Free, now.Free)-room.Step || free > max(before.Free, now.Free)+room.Step {
 		return nil

@@ -32,7 +32,7 @@ func (s *Schedule) readPart(ctx context.Context, r partRequest) (filePart, error
 	if s == nil || !scheduledPattern.MatchString(r.Name) {
 		return filePart{}, errNoArchive
 	}
-	part, err := try(ctx, s.folder, folderPatience, func() (filePart, error) {
+	part, err := try(ctx, s.folder, folderTimeout, func() (filePart, error) {
 		file, err := openRegular(s.folder.path, r.Name)
 		if err != nil {
 			return filePart{}, err
@@ -56,7 +56,7 @@ func (s *Schedule) readPart(ctx context.Context, r partRequest) (filePart, error
 // Open implements operator.StoredArchives.
 func (a Stored) Open(ctx context.Context, member, name string) (operator.Archive, error) {
 	file := &remoteFile{ask: func(offset int64) (filePart, error) {
-		ctx, cancel := context.WithTimeout(ctx, folderPatience+listTimeout)
+		ctx, cancel := context.WithTimeout(ctx, folderTimeout+listTimeout)
 		defer cancel()
 		part, err := peers.Ask[filePart](ctx, a.Cluster, member, peers.ArchivePart, partRequest{name, offset})
 		return part, peers.ForClient(member, err, session.ErrNotFound.With("%s does not respond: start it to read its backups", member))

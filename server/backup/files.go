@@ -58,7 +58,7 @@ func (s *Schedule) archives(ctx context.Context) ([]keptArchive, error) {
 
 // allArchives lists the archives in the folder, also those of other clusters. In each cluster, the newest comes first.
 func (s *Schedule) allArchives(ctx context.Context) ([]keptArchive, error) {
-	return try(ctx, s.folder, folderPatience, s.readFolder)
+	return try(ctx, s.folder, folderTimeout, s.readFolder)
 }
 
 func (s *Schedule) readFolder() ([]keptArchive, error) {
@@ -141,14 +141,14 @@ func (s *Schedule) contents(ctx context.Context, name string) (operator.ArchiveC
 	default:
 		return operator.ArchiveContents{}, session.ErrOverloaded.With("%s is already reading %d backups: try again later", s.cfg.NodeID, maxArchiveReads)
 	}
-	file, err := try(ctx, s.folder, folderPatience, func() (*archiveOnDisk, error) { return openRegular(s.folder.path, name) })
+	file, err := try(ctx, s.folder, folderTimeout, func() (*archiveOnDisk, error) { return openRegular(s.folder.path, name) })
 	switch {
 	case os.IsNotExist(err):
 		return operator.ArchiveContents{}, errNoArchive
 	case err != nil:
 		return operator.ArchiveContents{}, session.ErrNotFound.With("%s cannot read the backup: %v", s.cfg.NodeID, err)
 	}
-	defer s.folder.do(ctx, folderPatience, file.Close) //nolint:errcheck // nothing was written
+	defer s.folder.do(ctx, folderTimeout, file.Close) //nolint:errcheck // nothing was written
 	in := bufio.NewReaderSize(folderFile{ctx: ctx, folder: s.folder, from: file}, 1<<20)
 	return s.verify(ctx, name, in, file.size)
 }

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// folderPatience is how long a step may take. A NAS needs some seconds to wake up its disks.
-	folderPatience = 30 * time.Second
+	// folderTimeout is how long a step may take. A NAS needs some seconds to wake up its disks.
+	folderTimeout = 30 * time.Second
 	// folderGrace is how long a step may go on after its context has ended, to leave the folder tidy.
 	folderGrace = time.Second
 	// folderSteps is how many steps run at the same time: those of one writer, of maxArchiveReads readers, and a list.
@@ -21,7 +21,7 @@ const (
 
 // folder is the directory for archives. It may be on a network drive whose server is down, where each system call hangs until
 // the server is back. So every access is a step that runs in a goroutine of its own, and nobody waits for it forever. A
-// step that hangs keeps its place in steps: otherwise each attempt would occupy another thread.
+// step that hangs keeps its slot in steps: otherwise each attempt would occupy another thread.
 type folder struct {
 	path  string
 	steps chan struct{}
@@ -30,8 +30,8 @@ type folder struct {
 func newFolder(path string) folder { return folder{path, make(chan struct{}, folderSteps)} }
 
 // try runs a step. After an error, the step may still be running: it must not write to variables of its caller.
-func try[T any](ctx context.Context, f folder, patience time.Duration, step func() (T, error)) (result T, err error) {
-	waiting, giveUp := context.WithTimeout(context.WithoutCancel(ctx), patience)
+func try[T any](ctx context.Context, f folder, timeout time.Duration, step func() (T, error)) (result T, err error) {
+	waiting, giveUp := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer giveUp()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(folderGrace, giveUp) })()
 	silent := func() error {
@@ -64,8 +64,8 @@ func try[T any](ctx context.Context, f folder, patience time.Duration, step func
 }
 
 // do runs a step without a result.
-func (f folder) do(ctx context.Context, patience time.Duration, step func() error) error {
-	_, err := try(ctx, f, patience, func() (struct{}, error) { return struct{}{}, step() })
+func (f folder) do(ctx context.Context, timeout time.Duration, step func() error) error {
+	_, err := try(ctx, f, timeout, func() (struct{}, error) { return struct{}{}, step() })
 	return err
 }
 
@@ -78,7 +78,7 @@ type folderFile struct {
 }
 
 func (f folderFile) Read(p []byte) (int, error) {
-	part, err := try(f.ctx, f.folder, folderPatience, func() ([]byte, error) {
+	part, err := try(f.ctx, f.folder, folderTimeout, func() ([]byte, error) {
 		part := make([]byte, len(p))
 		n, err := f.from.Read(part)
 		return part[:n], err
@@ -88,5 +88,5 @@ func (f folderFile) Read(p []byte) (int, error) {
 
 func (f folderFile) Write(p []byte) (int, error) {
 	part := bytes.Clone(p) // the caller uses p again after an error
-	return try(f.ctx, f.folder, folderPatience, func() (int, error) { return f.to.Write(part) })
+	return try(f.ctx, f.folder, folderTimeout, func() (int, error) { return f.to.Write(part) })
 }

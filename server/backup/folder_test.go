@@ -17,7 +17,7 @@ func TestFolder_HangTimesOut(t *testing.T) {
 		hang := func() error { hanging.Add(1); <-back; return nil }
 		for range 3 * folderSteps {
 			began := time.Now()
-			if err := f.do(t.Context(), folderPatience, hang); err == nil || !strings.Contains(err.Error(), "/mnt/nas does not respond") || time.Since(began) != folderPatience {
+			if err := f.do(t.Context(), folderTimeout, hang); err == nil || !strings.Contains(err.Error(), "/mnt/nas does not respond") || time.Since(began) != folderTimeout {
 				t.Errorf("after %s: %v", time.Since(began), err)
 			}
 		}
@@ -28,13 +28,13 @@ func TestFolder_HangTimesOut(t *testing.T) {
 		stopping, stop := context.WithCancel(t.Context())
 		stop()
 		began := time.Now()
-		if err := f.do(stopping, folderPatience, hang); !errors.Is(err, context.Canceled) || time.Since(began) != folderGrace {
+		if err := f.do(stopping, folderTimeout, hang); !errors.Is(err, context.Canceled) || time.Since(began) != folderGrace {
 			t.Errorf("while the node stops, after %s: %v", time.Since(began), err)
 		}
 
 		close(back)
 		synctest.Wait()
-		if err := f.do(stopping, folderPatience, func() error { return nil }); err != nil {
+		if err := f.do(stopping, folderTimeout, func() error { return nil }); err != nil {
 			t.Errorf("after the server is back, to tidy up: %v", err)
 		}
 	})

@@ -269,7 +269,7 @@ func (s *Schedule) write(ctx context.Context) error {
 
 // prepare makes the folder if it does not exist, and deletes what a crash has left there.
 func (s *Schedule) prepare(ctx context.Context) error {
-	return s.folder.do(ctx, folderPatience, func() error {
+	return s.folder.do(ctx, folderTimeout, func() error {
 		if err := s.mount.Check(s.folder.path); err != nil {
 			return err
 		}
@@ -319,7 +319,7 @@ func (s *Schedule) add(ctx context.Context, disk *dataDisk) (string, error) {
 	name := scheduledName(at, began, digest)
 	path := filepath.Join(s.folder.path, name)
 	if err == nil {
-		err = s.folder.do(ctx, folderPatience, func() error { return os.Rename(part.Name(), path) })
+		err = s.folder.do(ctx, folderTimeout, func() error { return os.Rename(part.Name(), path) })
 	}
 	if err != nil {
 		_ = s.discard(ctx, part) // if this fails, the next attempt deletes the file
@@ -328,7 +328,7 @@ func (s *Schedule) add(ctx context.Context, disk *dataDisk) (string, error) {
 	s.made.Add(1)
 	s.last.Store(&scheduled{at: began, bytes: size, took: time.Since(began), cluster: at.Cluster})
 	s.cfg.Logger.Info("archive written", "file", path, "index", at.String(), "bytes", size, "took", time.Since(began).String())
-	err = s.folder.do(ctx, folderPatience, func() error {
+	err = s.folder.do(ctx, folderTimeout, func() error {
 		_ = part.Close() // its content is synced
 		return errors.Join(durable.SyncDir(s.folder.path), s.mount.Remember(s.folder.path))
 	})
@@ -343,7 +343,7 @@ func (s *Schedule) add(ctx context.Context, disk *dataDisk) (string, error) {
 // file at most, even if it cannot be deleted.
 func (s *Schedule) create(ctx context.Context) (*os.File, error) {
 	path := filepath.Join(s.folder.path, fmt.Sprintf("%s%016x-%s%s", partPrefix, s.cfg.Cluster(), s.cfg.NodeID, datadir.PartSuffix))
-	return try(ctx, s.folder, folderPatience, func() (*os.File, error) {
+	return try(ctx, s.folder, folderTimeout, func() (*os.File, error) {
 		if err := datadir.RemoveIfThere(path); err != nil {
 			return nil, err
 		}
@@ -352,7 +352,7 @@ func (s *Schedule) create(ctx context.Context) (*os.File, error) {
 }
 
 func (s *Schedule) discard(ctx context.Context, part *os.File) error {
-	return s.folder.do(ctx, folderPatience, func() error {
+	return s.folder.do(ctx, folderTimeout, func() error {
 		_ = part.Close()
 		return datadir.RemoveIfThere(part.Name())
 	})
@@ -370,8 +370,8 @@ func (s *Schedule) fill(ctx context.Context, part *os.File, file io.Seeker, to i
 		return at, 0, "", err
 	}
 	// A slow drive may need long for this. At this point, the archive no longer keeps the table from reusing its space.
-	patience := folderPatience + time.Duration(size/slowestDrive)*time.Second
-	if err := s.folder.do(ctx, patience, part.Sync); err != nil {
+	timeout := folderTimeout + time.Duration(size/slowestDrive)*time.Second
+	if err := s.folder.do(ctx, timeout, part.Sync); err != nil {
 		return at, 0, "", err
 	}
 	written := bufio.NewReaderSize(folderFile{ctx: ctx, folder: s.folder, from: part}, 1<<20)
@@ -401,7 +401,7 @@ func (s *Schedule) retain(ctx context.Context, disk *dataDisk, added string) err
 	if err != nil || len(old) == 0 {
 		return err
 	}
-	return s.folder.do(ctx, folderPatience, func() (err error) {
+	return s.folder.do(ctx, folderTimeout, func() (err error) {
 		for _, a := range old {
 			path := filepath.Join(s.folder.path, a.name)
 			failed := datadir.RemoveIfThere(path)

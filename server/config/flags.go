@@ -95,10 +95,10 @@ func (c *Config) httpFlags(f *settings.Flags) {
 func (c *Config) loginFlags(f *settings.Flags) {
 	f.NamesVar(&c.JWTIssuer, "jwt-issuer", nil, "comma-separated issuers of login JWTs; the iss claim must match one exactly; for Microsoft Entra, {tenantid} matches the tenant ID")
 	f.IDsVar(&c.JWTAudience, "jwt-audience", "accepted audiences, required with jwt-issuer; the aud claim must contain at least one")
-	f.PlacesVar(&c.JWTJWKSURL, "jwt-jwks-url", "URL of the issuer's key set (JWKS); default: from its discovery document, else <issuer>/.well-known/jwks.json; one per issuer, in jwt-issuer order")
-	f.PathPlacesVar(&c.JWTJWKSFile, "jwt-jwks-file", "file with the issuer's key set (JWKS), reloaded on SIGHUP; one per issuer, in jwt-issuer order")
+	f.PositionalVar(&c.JWTJWKSURL, "jwt-jwks-url", "URL of the issuer's key set (JWKS); default: from its discovery document, else <issuer>/.well-known/jwks.json; one per issuer, in jwt-issuer order")
+	f.PositionalPathsVar(&c.JWTJWKSFile, "jwt-jwks-file", "file with the issuer's key set (JWKS), reloaded on SIGHUP; one per issuer, in jwt-issuer order")
 	f.NamesVar(&c.ProviderInternalURL, "provider-internal-url", nil, "PUBLIC=INTERNAL, if nodes and browsers reach a login provider at different URLs, such as https://sso.example.com=http://keycloak:8080; applies to all issuers")
-	f.PlacesVar(&c.JWTUserPrefix, "jwt-user-prefix", "prefix added to the sub claim to form user IDs; one per issuer, in jwt-issuer order")
+	f.PositionalVar(&c.JWTUserPrefix, "jwt-user-prefix", "prefix added to the sub claim to form user IDs; one per issuer, in jwt-issuer order")
 	f.IDVar(&c.JWTTenantClaim, "jwt-tenant-claim", "", "claim with the tenant ID")
 	f.IDVar(&c.JWTAuthTimeClaim, "jwt-auth-time-claim", "", "claim with the time of authentication, for issuers that do not send auth_time, such as Auth0; a login without this claim fails checks for a recent login")
 	f.IDVar(&c.JWTACRClaim, "jwt-acr-claim", "", "claim with the authentication level, for issuers that do not send acr")

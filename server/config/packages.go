@@ -154,7 +154,7 @@ func (c Config) issuers() (cfg auth.LoginConfig, client auth.Issuer, err error) 
 	urls, err := auth.ParseInternalURLs(c.ProviderInternalURL)
 	cfg = auth.LoginConfig{MaxLifetime: c.JWTMaxLifetime, InternalURLs: urls}
 	faults := []error{err}
-	place := func(flag string, list []string, i int) string {
+	entry := func(flag string, list []string, i int) string {
 		switch {
 		case len(list) == 0:
 			return ""
@@ -169,9 +169,9 @@ func (c Config) issuers() (cfg auth.LoginConfig, client auth.Issuer, err error) 
 	for i, issuer := range c.JWTIssuer {
 		cfg.Issuers = append(cfg.Issuers, auth.Issuer{
 			Issuer: issuer, Audiences: c.JWTAudience, TenantClaim: c.JWTTenantClaim,
-			JWKSURL:    place("jwt-jwks-url", c.JWTJWKSURL, i),
-			JWKSFile:   place("jwt-jwks-file", c.JWTJWKSFile, i),
-			UserPrefix: place("jwt-user-prefix", c.JWTUserPrefix, i),
+			JWKSURL:    entry("jwt-jwks-url", c.JWTJWKSURL, i),
+			JWKSFile:   entry("jwt-jwks-file", c.JWTJWKSFile, i),
+			UserPrefix: entry("jwt-user-prefix", c.JWTUserPrefix, i),
 
 			AuthTimeClaim: c.JWTAuthTimeClaim, LevelClaim: c.JWTACRClaim, MethodsClaim: c.JWTAMRClaim,
 

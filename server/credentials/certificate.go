@@ -18,8 +18,8 @@ import (
 // certificateInterval is the time between two looks at the files of the certificate.
 const certificateInterval = time.Minute
 
-// lookPatience limits how long a handshake waits for the files, which may be on a hung mount.
-const lookPatience = 500 * time.Millisecond
+// fileCheckTimeout limits how long a handshake waits for the files, which may be on a hung mount.
+const fileCheckTimeout = 500 * time.Millisecond
 
 // certificate is a TLS certificate and its key, read from two files.
 type certificate struct {
@@ -51,12 +51,12 @@ func (c *certificate) reload() error {
 }
 
 // renewIfChanged picks up a renewed certificate before a handshake, because the commands on this machine trust only the one in the
-// file. Handshakes share one look at the files, and stop waiting for it after lookPatience.
+// file. Handshakes share one look at the files, and stop waiting for it after fileCheckTimeout.
 func (c *certificate) renewIfChanged(log *slog.Logger) {
 	c.mu.Lock()
 	if c.look == nil {
 		var done context.CancelFunc
-		c.look, done = context.WithTimeout(context.Background(), lookPatience)
+		c.look, done = context.WithTimeout(context.Background(), fileCheckTimeout)
 		go c.lookAtFiles(log, done)
 	}
 	look := c.look

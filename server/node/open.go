@@ -165,7 +165,7 @@ func (s *Server) openNode() (err error) {
 		return err
 	}
 	s.opened("cluster", s.node.Close)
-	s.table.FlushInTurn(s.node.Turn)
+	s.table.SetFlushPhase(s.node.Phase)
 	return nil
 }
 

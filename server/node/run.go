@@ -167,14 +167,14 @@ func (s *Server) logReadiness(ctx context.Context) {
 	}
 }
 
-// patience is how long a node may not be ready. After that, it says what it waits for.
-const patience = 30 * time.Second
+// slowStart is how long a node may take to get ready before it logs what it waits for.
+const slowStart = 30 * time.Second
 
 // awaitOrExplain waits until this node is ready. Meanwhile it logs each reason why it is not, once. It returns false if ctx ends.
 func (s *Server) awaitOrExplain(ctx context.Context) (ready bool) {
 	logged := make(map[string]bool)
 	for {
-		waiting, cancel := context.WithTimeout(ctx, patience)
+		waiting, cancel := context.WithTimeout(ctx, slowStart)
 		ready = s.AwaitReady(waiting)
 		cancel()
 		if ready || ctx.Err() != nil {

@@ -21,8 +21,8 @@ const (
 	selfCheckInterval = time.Minute
 	// fileCheckInterval is how often a node looks for changes to its keys, certificates, and settings.
 	fileCheckInterval = time.Second
-	// fileCheckPatience is how long a request for the status waits for that look. The files may be on a hung mount.
-	fileCheckPatience = 250 * time.Millisecond
+	// fileCheckTimeout is how long a request for the status waits for that look. The files may be on a hung mount.
+	fileCheckTimeout = 250 * time.Millisecond
 	// compactMinFree is the smallest free space in a file for which a compaction is recommended, unless the node lacks room.
 	compactMinFree = 256 << 20
 	// slowAppend is the average duration of an append to the log that is reported. Every write waits for the disks of a majority.
@@ -71,7 +71,7 @@ func (s *Server) watchFiles(ctx context.Context) {
 
 // checkFiles makes watchFiles look now, and waits briefly for it.
 func (s *Server) checkFiles(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, fileCheckPatience)
+	ctx, cancel := context.WithTimeout(ctx, fileCheckTimeout)
 	defer cancel()
 	done := make(chan struct{})
 	select {

@@ -113,7 +113,7 @@ func TestSave_RejectsDamagedTable(t *testing.T) {
 
 // These archives have a correct checksum and state hash, but no node writes such content.
 func TestReadArchive_RejectsForgery(t *testing.T) {
-	m := NewMember(t, AtLevel(format.LevelNamesakes))
+	m := NewMember(t, AtLevel(format.LevelSharedIDs))
 	m.Login("alice", `{"n":1}`)
 	archive := m.Saved()
 	var pairs []Pair

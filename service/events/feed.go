@@ -29,10 +29,10 @@ const (
 	// feedCheckInterval is how often a node with subscribers checks that it is still up
 	// to date.
 	feedCheckInterval = time.Second
-	// feedPatience is how many checks in a row may fail before all streams end. While the cluster only lacks a leader, no
+	// maxFailedChecks is how many checks in a row may fail before all streams end. While the cluster only lacks a leader, no
 	// events are missed, and thousands of returning streams would starve the next one. With the default staleness and a
 	// library's pause of 8 seconds, a cut-off node's browsers move on within 20 seconds, well inside a rotation's grace.
-	feedPatience = 5
+	maxFailedChecks = 5
 )
 
 // feed delivers events to all subscribers. It reads the events from the table of this
@@ -235,7 +235,7 @@ func (s *Events) awaitsRemoval(id session.ID) bool {
 	return err == nil && !there
 }
 
-// checkFeed ends all streams once more than feedPatience checks in a row have found that this node may be stale.
+// checkFeed ends all streams once more than maxFailedChecks checks in a row have found that this node may be stale.
 // Otherwise the clients would not notice that they miss events.
 func (s *Events) checkFeed(ctx context.Context) {
 	if s.feed.count() == 0 {
@@ -246,7 +246,7 @@ func (s *Events) checkFeed(ctx context.Context) {
 	defer cancel()
 	if _, err := s.core.Read(ctx, session.Consistency{}); err == nil {
 		s.feed.failedChecks = 0
-	} else if s.feed.failedChecks++; s.feed.failedChecks > feedPatience {
+	} else if s.feed.failedChecks++; s.feed.failedChecks > maxFailedChecks {
 		s.feed.dropAll(session.ErrStaleNode)
 	}
 }

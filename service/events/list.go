@@ -40,7 +40,7 @@ func (s *Events) listEvents(ctx context.Context, q session.ListEvents) (session.
 	if err != nil {
 		return session.EventPage{}, err
 	}
-	return readEvents(ctx, table.ViewInTurn, &q)
+	return readEvents(ctx, table.ViewQueued, &q)
 }
 
 // Event reads an event from the current state of this node. It returns nil if the event was deleted.

@@ -85,7 +85,7 @@ func (f *subscriber) next(ctx context.Context) (session.Event, error) {
 // earlier returns the next event from before the stream began.
 func (f *subscriber) earlier(ctx context.Context) (session.Event, bool, error) {
 	for !f.resumed && len(f.backlog) == 0 {
-		page, err := readEvents(ctx, f.s.core.Background().Table().ViewInTurn, &f.resume)
+		page, err := readEvents(ctx, f.s.core.Background().Table().ViewQueued, &f.resume)
 		if err != nil {
 			return session.Event{}, false, err
 		}

@@ -14,9 +14,9 @@ import (
 const (
 	// refreshPoll is how often a request looks for the result of another node's refresh.
 	refreshPoll = 10 * time.Millisecond
-	// refreshPatience is how long a request waits for its node's refresh although the old access token still works. Some
+	// refreshWait is how long a request waits for its node's refresh although the old access token still works. Some
 	// providers revoke the old token as soon as they issue a new one.
-	refreshPatience = time.Second
+	refreshWait = time.Second
 )
 
 // storedTokens are the provider's tokens of a session, as this node has read them.
@@ -115,14 +115,14 @@ func (s *Tokens) refreshAndWait(ctx context.Context, of *holder, usable bool) er
 		return awaitRefresh(ctx, done)
 	}
 	if err == nil {
-		awaitBriefly(ctx, done, refreshPatience) // the caller falls back on the old token
+		awaitBriefly(ctx, done, refreshWait) // the caller falls back on the old token
 	}
 	return nil
 }
 
 // awaitBriefly is like awaitRefresh, but waits at most for the given time. It reports whether the channel was closed.
-func awaitBriefly(ctx context.Context, done <-chan struct{}, patience time.Duration) bool {
-	late := time.NewTimer(patience)
+func awaitBriefly(ctx context.Context, done <-chan struct{}, timeout time.Duration) bool {
+	late := time.NewTimer(timeout)
 	defer late.Stop()
 	ctx, cancel := beforeDeadline(ctx)
 	defer cancel()

@@ -104,7 +104,7 @@ func (s *Tokens) confirmAndWait(ctx context.Context, id session.ID) {
 		return
 	}
 	done, err := s.confirmations.start(id, func(ctx context.Context) { s.confirm(ctx, id) })
-	if err != nil || awaitBriefly(ctx, done, refreshPatience) || down() {
+	if err != nil || awaitBriefly(ctx, done, refreshWait) || down() {
 		return
 	}
 	// A request ends before its refresh times out, so it needs another way to tell a slow provider from a silent one.
@@ -158,7 +158,7 @@ func (s *Tokens) confirm(ctx context.Context, id session.ID) {
 		case s.now() < from.tokens.Until: // another refresh is under way, or has just failed
 			_ = awaitRefresh(ctx, time.After(refreshPoll))
 			continue
-		case !s.outage.takeTurn(s.now()):
+		case !s.outage.claimProbe(s.now()):
 			return
 		}
 		var unconfirmed error

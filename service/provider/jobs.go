@@ -60,11 +60,11 @@ func (r *jobs) isRunning(id session.ID) bool {
 }
 
 // close cancels the jobs that are still running after the given time, and waits for them.
-func (r *jobs) close(patience time.Duration) {
+func (r *jobs) close(timeout time.Duration) {
 	r.mu.Lock()
 	r.closed = true
 	r.mu.Unlock()
-	late := time.AfterFunc(patience, r.abort)
+	late := time.AfterFunc(timeout, r.abort)
 	r.done.Wait()
 	late.Stop()
 	r.abort()

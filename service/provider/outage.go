@@ -23,7 +23,7 @@ type outage struct {
 	until       session.Time
 	provenUntil session.Time
 	retryAt     session.Time // from Retry-After
-	nextTurn    session.Time
+	nextProbe   session.Time
 }
 
 // noteOutage remembers an error of the provider if it's evidence of an outage.
@@ -35,7 +35,7 @@ func (s *Tokens) noteOutage(err error) {
 	o, now := &s.outage, s.now()
 	o.mu.Lock()
 	o.retryAt = max(o.retryAt, now.Add(min(evidence.RetryAfter, maxRetryAfter)))
-	o.until, o.nextTurn = o.retryAt.Add(outageKept), max(o.retryAt, now.Add(outagePause))
+	o.until, o.nextProbe = o.retryAt.Add(outageKept), max(o.retryAt, now.Add(outagePause))
 	if !evidence.Unproven {
 		o.provenUntil = o.until
 	}
@@ -70,13 +70,13 @@ func (o *outage) mustStayAway(now session.Time) bool {
 	return now < o.retryAt
 }
 
-// takeTurn reports whether a confirmation may call the provider now.
-func (o *outage) takeTurn(now session.Time) bool {
+// claimProbe reports whether a confirmation may call the provider now.
+func (o *outage) claimProbe(now session.Time) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if now < o.until && now < o.nextTurn {
+	if now < o.until && now < o.nextProbe {
 		return false
 	}
-	o.nextTurn = now.Add(outagePause)
+	o.nextProbe = now.Add(outagePause)
 	return true
 }

@@ -14,7 +14,7 @@ import (
 
 // Each person has a queue, and the tenants' keys decide who is who. A stored queue is only its first event, so the progress
 // also records which keys have grouped the events. With any other keys, a worker starts with one queue per user ID, from the
-// ID's oldest event, and splits it. That may repeat the events of a namesake, but it loses none.
+// ID's oldest event, and splits it. That may repeat the events of another user with that ID, but it loses none.
 
 // errKeyRemoved makes a worker start again, because it can split queues but can't merge them.
 var errKeyRemoved = errors.New("a tenant's key is no longer in the keys file")

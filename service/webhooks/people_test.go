@@ -15,8 +15,8 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// namesakes is a cluster in which the user ID 4 is in several tenants. Its receiver fails for some of them.
-type namesakes struct {
+// sharedID is a cluster in which the user ID 4 is in several tenants. Its receiver fails for some of them.
+type sharedID struct {
 	*cluster
 	leader   *node
 	id       string
@@ -25,8 +25,8 @@ type namesakes struct {
 	events   map[string][]string // by tenant
 }
 
-func newNamesakes(t *testing.T, keyed ...string) *namesakes {
-	n := &namesakes{events: map[string][]string{}}
+func newSharedID(t *testing.T, keyed ...string) *sharedID {
+	n := &sharedID{events: map[string][]string{}}
 	n.receiver.respond = func(m received, _ http.Header) int {
 		time.Sleep(10 * time.Millisecond)
 		if _, fails := n.failing.Load(m.Data["tenant_id"]); fails {
@@ -41,13 +41,13 @@ func newNamesakes(t *testing.T, keyed ...string) *namesakes {
 	return n
 }
 
-func (n *namesakes) fail(tenants ...string) {
+func (n *sharedID) fail(tenants ...string) {
 	for _, tenant := range tenants {
 		n.failing.Store(tenant, true)
 	}
 }
 
-func (n *namesakes) logOut(tenants ...string) {
+func (n *sharedID) logOut(tenants ...string) {
 	for _, tenant := range tenants {
 		n.events[tenant] = append(n.events[tenant], n.log.addIn(tenant, session.EventRevoked, "4"))
 	}
@@ -55,7 +55,7 @@ func (n *namesakes) logOut(tenants ...string) {
 }
 
 // restart replaces the leader. The argument runs while there is none.
-func (n *namesakes) restart(between func()) {
+func (n *sharedID) restart(between func()) {
 	must.Do(n.t, n.leader.Close())
 	between()
 	n.leader = n.node(true)
@@ -69,7 +69,7 @@ func (c *cluster) changeProgress(id string, change func(*progress)) {
 }
 
 // accepted returns the events of some tenants that the receiver has accepted, with repetitions.
-func (n *namesakes) accepted(tenants ...string) (ids []string) {
+func (n *sharedID) accepted(tenants ...string) (ids []string) {
 	n.receiver.mu.Lock()
 	defer n.receiver.mu.Unlock()
 	for _, m := range n.receiver.accepted {
@@ -81,7 +81,7 @@ func (n *namesakes) accepted(tenants ...string) (ids []string) {
 }
 
 // gotOnce checks that the receiver has accepted all events of some tenants, once and in order.
-func (n *namesakes) gotOnce(tenants ...string) {
+func (n *sharedID) gotOnce(tenants ...string) {
 	n.t.Helper()
 	var want []string
 	for _, tenant := range tenants {
@@ -92,7 +92,7 @@ func (n *namesakes) gotOnce(tenants ...string) {
 }
 
 // repair makes the receiver work, and checks that it gets every event of each tenant in order. Events may be repeated.
-func (n *namesakes) repair() {
+func (n *sharedID) repair() {
 	n.t.Helper()
 	n.failing.Clear()
 	must.Get(n.leader.Redeliver(n.t.Context(), n.id, nil))(n.t)
@@ -102,9 +102,9 @@ func (n *namesakes) repair() {
 	}
 }
 
-func TestPeople_NamesakeDoesNotWait(t *testing.T) {
+func TestPeople_SameIDInOtherTenantDoesNotWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNamesakes(t, "acme", "globex")
+		n := newSharedID(t, "acme", "globex")
 		n.fail("acme")
 		for range 2 {
 			n.logOut(slices.Repeat([]string{"acme", "globex", ""}, 2*maxBuffered)...)
@@ -122,7 +122,7 @@ func TestPeople_NamesakeDoesNotWait(t *testing.T) {
 func TestPeople_TenantsWithoutKeysStayInOrder(t *testing.T) {
 	for _, keyed := range [][]string{nil, {"globex"}} {
 		synctest.Test(t, func(t *testing.T) {
-			n := newNamesakes(t, keyed...)
+			n := newSharedID(t, keyed...)
 			n.fail("north")
 			n.logOut("north", "south", "", "north", "south")
 			n.restart(func() {})
@@ -137,7 +137,7 @@ func TestPeople_FirstKeySplitsWaitingEvents(t *testing.T) {
 	for _, keyed := range []string{"acme", "globex"} {
 		for _, events := range []int{2, 2 * maxBuffered} {
 			synctest.Test(t, func(t *testing.T) {
-				n := newNamesakes(t, "initech")
+				n := newSharedID(t, "initech")
 				n.fail("acme")
 				n.logOut(slices.Repeat([]string{"acme", "globex", "initech"}, events)...)
 				equal(t, "the same person", n.accepted("globex"), nil)
@@ -156,7 +156,7 @@ func TestPeople_FirstKeySplitsWaitingEvents(t *testing.T) {
 
 func TestPeople_UpgradeSplitsWaitingEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNamesakes(t, "acme", "globex")
+		n := newSharedID(t, "acme", "globex")
 		n.fail("acme")
 		n.restart(func() {
 			n.logOut("acme", "globex", "", "acme", "globex")
@@ -174,7 +174,7 @@ func TestPeople_UpgradeSplitsWaitingEvents(t *testing.T) {
 func TestPeople_OldestEntryComesFirstForRollback(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tenants := []string{"a", "b", "c", "d", "e", "f", "g", "h"}
-		n := newNamesakes(t, tenants...)
+		n := newSharedID(t, tenants...)
 		n.fail(tenants...)
 		n.logOut(tenants...)
 		n.changeProgress(n.id, func(p *progress) {
@@ -195,7 +195,7 @@ func TestPeople_NoEventIsLostWhenKeysAndLeadersChange(t *testing.T) {
 					random.Shuffle(len(tenants), func(i, j int) { tenants[i], tenants[j] = tenants[j], tenants[i] })
 					return tenants[:random.IntN(len(tenants)+1)]
 				}
-				n := newNamesakes(t)
+				n := newSharedID(t)
 				for range 15 {
 					n.failing.Clear()
 					n.fail(some("a", "b", "c", "")...)

@@ -78,8 +78,8 @@ func (w *worker) readMore(ctx context.Context, q *queue) error {
 		if err != nil {
 			return err
 		}
-		isNamesakes := func(e session.Event) bool { return w.grouping.keyOf(&e) != q.key }
-		q.events = append(q.events, slices.DeleteFunc(events, isNamesakes)...)
+		isOtherTenants := func(e session.Event) bool { return w.grouping.keyOf(&e) != q.key }
+		q.events = append(q.events, slices.DeleteFunc(events, isOtherTenants)...)
 		q.last, q.more = last, last.Compare(w.position) < 0
 	}
 	return nil

@@ -153,7 +153,7 @@ func (p page) leaf(in bounds, each func(element) error) error {
 }
 
 // isEmpty is called for a page whose stored number of elements is 0. It reports whether
-// that number is right. bbolt fills new pages with zeros, so the place of the first element
+// that number is right. bbolt fills new pages with zeros, so the position of the first element
 // contains only zeros if the page is empty. Otherwise, a changed bit has turned a number
 // such as 1, 2 or 4 into 0.
 func (p page) isEmpty() bool {

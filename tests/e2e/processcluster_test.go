@@ -68,8 +68,8 @@ type processNode struct {
 	cluster *processCluster
 }
 
-// patience limits how long the commands of a test wait.
-const patience = time.Minute
+// waitTimeout limits how long the commands of a test wait.
+const waitTimeout = time.Minute
 
 // startProcesses starts a cluster of real processes.
 func startProcesses(t *testing.T, size int, flags ...string) *processCluster {

@@ -66,7 +66,7 @@ func TestClusterKey_RotatesUnderLoadWithNodeDown(t *testing.T) {
 	counters := c.count(c.others(down), 2, func(progress func()) {
 		progress()
 		down.stop()
-		rotate := c.command("cluster-key", "rotate", "--wait", patience.String())
+		rotate := c.command("cluster-key", "rotate", "--wait", waitTimeout.String())
 		testkit.Eventually(t, "the rotation waits for the node that is down", func() bool {
 			return strings.Contains(rotate.output.String(), "install  waits: ") && strings.Contains(rotate.output.String(), down.ID+" does not respond")
 		})

@@ -159,7 +159,7 @@ func TestLog_LastLinesFollowAStall(t *testing.T) {
 		}
 	}
 	n.signal(syscall.SIGTERM)
-	must.Do(t, pipe.SetReadDeadline(time.Now().Add(patience)))
+	must.Do(t, pipe.SetReadDeadline(time.Now().Add(waitTimeout)))
 	lines := bufio.NewScanner(pipe)
 	for _, want := range []string{`"msg":"dropped log lines`, `"msg":"stopped"`} {
 		for !strings.Contains(lines.Text(), want) {
@@ -219,7 +219,7 @@ func hang(t *testing.T, path string, read func()) {
 func silentServer(t *testing.T) (url string, awaitCall func()) {
 	listener := closeAtEnd(t, must.Get(net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}))(t))
 	return "http://" + listener.Addr().String(), func() {
-		must.Do(t, listener.SetDeadline(time.Now().Add(patience)))
+		must.Do(t, listener.SetDeadline(time.Now().Add(waitTimeout)))
 		closeAtEnd(t, must.Get(listener.Accept())(t))
 	}
 }

@@ -78,7 +78,7 @@ func (c *Call) reserveBody(bytes int) error {
 	return nil
 }
 
-// receive reads a part of the body. It returns session.ErrNoMemory if the client stalls with a place that others need.
+// receive reads a part of the body. It returns session.ErrNoMemory if the client stalls with a slot that others need.
 func (c *Call) receive(into []byte) (int, error) {
 	if c.shares == nil {
 		return c.Request.Body.Read(into)
@@ -95,7 +95,7 @@ func (c *Call) receive(into []byte) (int, error) {
 	return n, err
 }
 
-// transmit writes the body of the response. It breaks off if the client stalls with a place that others need.
+// transmit writes the body of the response. It breaks off if the client stalls with a slot that others need.
 // An error means that the client has disconnected, so there is nobody to report it to.
 func (c *Call) transmit(body []byte) {
 	if c.shares != nil {

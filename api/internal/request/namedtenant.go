@@ -34,7 +34,7 @@ func (n namedTenant) honors(name string) bool {
 }
 
 // rejectIgnoredTenant rejects a request that names a tenant where the handler wouldn't read it. Otherwise, a key could read,
-// change, or log out a namesake whom the caller wants to spare. A user's own request passes: it can't hit anybody else, and
+// change, or log out another tenant's user with the same ID. A user's own request passes: it can't hit anybody else, and
 // a rejected logout would leave the user logged in.
 func (c *Call) rejectIgnoredTenant() error {
 	hasBody := c.Request.Method == http.MethodDelete && c.Request.ContentLength != 0
@@ -61,7 +61,7 @@ func (c *Call) rejectIgnoredTenant() error {
 	return nil
 }
 
-func (c *Call) errIgnoredTenant(place string) error {
+func (c *Call) errIgnoredTenant(where string) error {
 	remedy := "leave it out, and the call covers every tenant that the key reaches"
 	switch {
 	case c.Route.Named == NamedInBody:
@@ -71,7 +71,7 @@ func (c *Call) errIgnoredTenant(place string) error {
 	case c.Route.Tenant == TenantItems:
 		remedy = "items have none, so leave it out, and name a namespace that only this tenant uses"
 	}
-	return session.ErrInvalidRequest.With("nothing was done, because this call takes no tenant in %s: %s", place, remedy)
+	return session.ErrInvalidRequest.With("nothing was done, because this call takes no tenant in %s: %s", where, remedy)
 }
 
 func namesTenant(name string) bool { return strings.Contains(strings.ToLower(name), "tenant") }

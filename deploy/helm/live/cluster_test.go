@@ -26,8 +26,8 @@ type cluster struct {
 	environ            []string // of all commands
 }
 
-// patience limits each command and each wait.
-const patience = 6 * time.Minute
+// waitTimeout limits each command and each wait.
+const waitTimeout = 6 * time.Minute
 
 // newCluster makes a namespace with the "restricted" policy. Commands get a kubeconfig that has only the named context.
 func newCluster(t *testing.T) *cluster {
@@ -84,7 +84,7 @@ func (c *cluster) command(ctx context.Context, args ...string) *exec.Cmd {
 
 // try runs a command, and returns its standard output. The error contains its messages.
 func (c *cluster) try(args ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	said, err := c.command(ctx, args...).Output()
 	if failed, ok := errors.AsType[*exec.ExitError](err); ok {
@@ -113,7 +113,7 @@ func (c *cluster) sh(line string) string {
 
 func (c *cluster) eventually(what string, ok func() bool) {
 	c.t.Helper()
-	for limit, tick := time.After(patience), time.Tick(500*time.Millisecond); !ok(); {
+	for limit, tick := time.After(waitTimeout), time.Tick(500*time.Millisecond); !ok(); {
 		select {
 		case <-limit:
 			c.t.Fatal("timed out until " + what)

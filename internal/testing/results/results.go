@@ -131,7 +131,7 @@ type Cell struct {
 	Run       int     `json:"run"`
 	PerSecond float64 `json:"per_second"`
 	P50       float64 `json:"p50_us"`
-	P99       float64 `json:"p99_us"` // of the median turn
+	P99       float64 `json:"p99_us"` // of the median round
 	P99Min    float64 `json:"p99_min_us"`
 	P99Max    float64 `json:"p99_max_us"`
 	Errors    uint64  `json:"errors"`

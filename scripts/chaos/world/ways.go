@@ -109,7 +109,7 @@ func awaitWay(ctx context.Context, way traffic.Way) error {
 	})
 }
 
-// Plain returns a patient HTTP client. It sends each request once, to a random node, and waits for the response.
+// Plain returns an HTTP client that never retries. It sends each request once, to a random node, and waits for the response.
 func (w *World) Plain() traffic.Way { return w.way("plain HTTP", singleUse, w.Addrs()...) }
 
 // AwaitBalancer waits until HAProxy uses all three of its nodes. It notices that a node is back only at its next health

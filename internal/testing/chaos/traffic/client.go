@@ -70,11 +70,11 @@ const (
 	burstPause = time.Microsecond
 )
 
-// awaitTurn waits until the client may send its next request at the given rate. Requests come in bursts, because a read
+// awaitRateLimit waits until the client may send its next request at the given rate. Requests come in bursts, because a read
 // right after a write is most likely to reach a node that lags behind. After a burst the client pauses longer, so that it
 // sends at the given rate on average. A client that was delayed by a slow cluster does not catch up later, because that
 // would overload the cluster.
-func (c *client) awaitTurn() bool {
+func (c *client) awaitRateLimit() bool {
 	if c.load.Rate == 0 || c.atOnce > 0 {
 		c.atOnce = max(0, c.atOnce-1)
 		return c.wait(burstPause)
@@ -101,7 +101,7 @@ func (c *client) do(node int, s *session, r Request) Response {
 
 // ask sends one request and records it. The given function completes the record with the values from the response.
 func (c *client) ask(node int, op history.Op, r Request, learn func(*history.Op, *Response)) Response {
-	if !c.awaitTurn() {
+	if !c.awaitRateLimit() {
 		return notAsked
 	}
 	op.Client, op.Kind, op.Node, op.Strong = c.id, r.Kind, uint8(node), r.Strong

@@ -57,9 +57,9 @@ export interface SessionPage extends ListPage {
   searched_to?: string
   /** The fraction of all sessions that a search has read for this page. It is 0 or absent if unknown. */
   searched_share?: number
-  /** Where the user ID owns items, which may be a framework's logins. It omits those that are surely a namesake's. */
+  /** Where the user ID owns items, which may be a framework's logins. It omits those that surely belong to another user with the same ID. */
   item_namespaces?: string[]
-  /** Those of them in which the items may be a namesake's. */
+  /** Those of them in which the items may belong to another user with the same ID. */
   doubtful_namespaces?: string[]
 }
 

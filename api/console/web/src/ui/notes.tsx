@@ -102,12 +102,12 @@ export function Loaded<Data>({ from, children }: { from: Polled<Data>; children:
 }
 
 /** After this time, people want to know what they wait for. */
-const patienceMS = 2_000
+const lateAfterMS = 2_000
 
 function Loading() {
   const [late, setLate] = useState(false)
   useEffect(() => {
-    const timer = setTimeout(() => setLate(true), patienceMS)
+    const timer = setTimeout(() => setLate(true), lateAfterMS)
     return () => clearTimeout(timer)
   }, [])
   return <p class="loading" role="status">{late ? 'The node is busy, or waiting for the leader. This can take 10 seconds…' : 'Loading…'}</p>

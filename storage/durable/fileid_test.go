@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestPlace_DetectsMissingOrReplacedFile(t *testing.T) {
+func TestFileID_DetectsMissingOrReplacedFile(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		change func(path string) error
@@ -28,9 +28,9 @@ func TestPlace_DetectsMissingOrReplacedFile(t *testing.T) {
 			must.Do(t, errors.Join(os.Mkdir(filepath.Dir(path), 0o700), WriteFile(path, []byte("old"))))
 			file := must.Get(os.Open(path))(t)
 			defer file.Close()
-			place := must.Get(NewPlace(file))(t)
+			id := must.Get(NewFileID(file))(t)
 			must.Do(t, c.change(path))
-			if err := place.Check(); !errors.Is(err, c.want) {
+			if err := id.Check(); !errors.Is(err, c.want) {
 				t.Errorf("%v, want %v", err, c.want)
 			}
 		})

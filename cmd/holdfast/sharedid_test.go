@@ -18,7 +18,7 @@ import (
 )
 
 // Three people have the ID 4: dee and zoe in tenants with their own keys, and max everywhere else.
-func TestSessions_TellNamesakesApart(t *testing.T) {
+func TestSessions_TellUsersWithSameIDApart(t *testing.T) {
 	t.Parallel()
 	n := startLoneNode(t)
 	create := func(flags string) string {
@@ -155,7 +155,7 @@ func (n loneNode) follow(command, suggested string, texts ...string) {
 	n.says(exitDone, strings.Fields("sessions "+suggested))
 }
 
-func TestEraseUser_SparesANamesakesItems(t *testing.T) {
+func TestEraseUser_SparesItemsOfOtherUserWithSameID(t *testing.T) {
 	t.Parallel()
 	n := startTwoApps(t)
 	office := n.createKey("--name office --no-tenant --namespaces office")
@@ -204,10 +204,10 @@ func TestRevokeUser_DeletesTheItemsOfATenantWithoutSessions(t *testing.T) {
 	t.Parallel()
 	n := startTwoApps(t)
 	n.putItem(n.shop, "shop", "4")
-	namesake := n.logIn(n.Cluster.Service, `{"user_id":"4"}`)
+	otherUser := n.logIn(n.Cluster.Service, `{"user_id":"4"}`)
 	n.follow("revoke-user 4 --tenant-id acme", "revoke-user 4 --tenant-id acme --namespaces shop", "Careful: naming shop")
 	n.wantItem("shop", "4", false)
-	if !n.accepts(namesake) {
+	if !n.accepts(otherUser) {
 		t.Error("the office's user was logged out")
 	}
 }
@@ -234,7 +234,7 @@ func TestSessions_ReadOnlyTheFirstAppsPerson(t *testing.T) {
 	for _, verb := range []string{"list", "history"} {
 		said := n.says(exitDone, []string{"sessions", verb, "4", "--no-tenant-key"}, "club")
 		if strings.Contains(said, "acme") {
-			t.Errorf("%s shows the namesake:\n%s", verb, said)
+			t.Errorf("%s shows the other user:\n%s", verb, said)
 		}
 	}
 	n.says(exitUsage, strings.Fields("sessions list --no-tenant-key --label phone"), "needs a user")

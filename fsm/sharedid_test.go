@@ -28,7 +28,7 @@ func (p twoPeople) logIn(t *testing.T) (session.Created, error) {
 	return p.Sessions.Create(t.Context(), session.Create{Actor: p.jwt, UserID: "1"})
 }
 
-func TestRevokeUser_SparesNamesakeAndRejectsLogins(t *testing.T) {
+func TestRevokeUser_SparesOtherTenantAndRejectsLogins(t *testing.T) {
 	for name, actor := range map[string]func(twoPeople) session.Actor{
 		"token":                func(p twoPeople) session.Actor { return Holder(p.own) },
 		"backend with a token": func(p twoPeople) session.Actor { return BackendOf(p.own) },
@@ -51,7 +51,7 @@ func TestRevokeUser_SparesNamesakeAndRejectsLogins(t *testing.T) {
 	}
 }
 
-func TestRevokeUser_EndsNamesakeForKey(t *testing.T) {
+func TestRevokeUser_PlainKeyEndsEveryTenantsSessions(t *testing.T) {
 	p := newTwoPeople(t)
 	must.Get(p.RevokeUser(t.Context(), session.RevokeUser{Actor: Service(), UserID: "1"}))(t)
 	p.MustDead(p.shop)
@@ -59,7 +59,7 @@ func TestRevokeUser_EndsNamesakeForKey(t *testing.T) {
 	WantCode(t, err, session.CodeLoginInvalid)
 }
 
-// A logout that spares a namesake takes several commands, and a login can get in before the one that rejects it.
+// A logout that spares another tenant's user takes several commands, and a login can get in before the one that rejects it.
 func TestRevokeUser_EndsLoginBetweenItsCommands(t *testing.T) {
 	p := newTwoPeople(t)
 	must.Get(p.Revoke(t.Context(), session.Revoke{Actor: Holder(p.branch)}))(t)
@@ -78,7 +78,7 @@ func TestRevokeUser_EndsLoginBetweenItsCommands(t *testing.T) {
 	p.MustLiveAll([]session.Token{p.own, p.shop})
 }
 
-func TestPatchUser_SparesNamesake(t *testing.T) {
+func TestPatchUser_SparesOtherTenant(t *testing.T) {
 	p := newTwoPeople(t)
 	out, err := p.PatchUser(t.Context(), session.PatchUser{Actor: BackendOf(p.own), UserID: "1", Patch: []byte(`{"plan":"pro"}`)})
 	shop := must.Get(p.ByID(t.Context(), p.shop.ID, session.Consistency{}))(t)
