@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -14,9 +13,6 @@ const (
 	maxQueryTime  = 10 * time.Minute // if the caller's context has no earlier deadline
 	maxTopicBytes = 64
 )
-
-// ErrQueryUnknown means that a member runs a release that does not support the question.
-var ErrQueryUnknown = errors.New("its release does not support this question")
 
 // query implements Node.Query.
 func (n *Node) query(ctx context.Context, member, topic string, body []byte) ([]byte, error) {
@@ -33,11 +29,7 @@ func (n *Node) query(ctx context.Context, member, topic string, body []byte) ([]
 	if member == n.cfg.NodeID {
 		return n.respondToQuery(ctx, topic, body)
 	}
-	response, err := n.call(ctx, member, methodQuery, encodeQuery(topic, body))
-	if rejected, ok := errors.AsType[*rejectedError](err); ok && rejected.reason == unknownMethod(methodQuery).Error() {
-		return nil, ErrQueryUnknown
-	}
-	return response, err
+	return n.call(ctx, member, methodQuery, encodeQuery(topic, body))
 }
 
 // memberIDs implements Node.MemberIDs.
@@ -49,7 +41,7 @@ func (n *Node) memberIDs() []string {
 
 func (n *Node) respondToQuery(ctx context.Context, topic string, body []byte) ([]byte, error) {
 	if n.cfg.OnQuery == nil {
-		return nil, unknownMethod(methodQuery) // like a release without questions
+		return nil, unknownMethod(methodQuery)
 	}
 	response, err := n.cfg.OnQuery(ctx, topic, body)
 	if err == nil && len(response) > MaxQueryBytes {

@@ -14,7 +14,7 @@ func TestQuery_RespondsEvenWithoutMajority(t *testing.T) {
 	var leftAlone atomic.Bool
 	simulate(t, 4, func(c *Config) {
 		if c.NodeID == "n4" {
-			return // like a node of a release without questions
+			return
 		}
 		c.OnQuery = func(ctx context.Context, topic string, body []byte) ([]byte, error) {
 			switch topic {
@@ -54,7 +54,7 @@ func TestQuery_RespondsEvenWithoutMajority(t *testing.T) {
 			bytes         int
 			want          string
 		}{
-			{"n4", "echo", 0, ErrQueryUnknown.Error()},
+			{"n4", "echo", 0, unknownMethod(methodQuery).Error()},
 			{"n9", "echo", 0, ErrUnknownMember.Error()},
 			{"n2", "echo", MaxQueryBytes + 1, "the question has 1048577 bytes"},
 			{"n2", strings.Repeat("t", 65), 0, "the topic has 65 bytes"},

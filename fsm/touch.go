@@ -63,7 +63,7 @@ func (e *entry) mayReport(h *format.SessionRecord, b *format.TouchBody) bool {
 
 // touchFrom applies version 2 of format.CmdTouch: each session stores the networks from which
 // it was used, and a client from one of them is not suspicious. If the command ends a
-// session because of a suspicious client, the reply has the id of that session, which releases up to 0.12.0 need.
+// session because of a suspicious client, the reply has the id of that session.
 func (e *entry) touchFrom(env *format.Envelope) format.Reply {
 	body := bodyOf[format.TouchBody](e, env)
 	var p format.Reply

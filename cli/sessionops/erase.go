@@ -8,7 +8,6 @@ import (
 	"io"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cli/remote"
@@ -147,7 +146,7 @@ type erasureBody struct {
 // send asks a node to erase users, and returns one result for each.
 func (e *EraseUser) send(ctx context.Context, r *remote.Remote, query string, users []string, allTenants bool) ([]operator.ErasedOrSkipped, error) {
 	body := erasureBody{Users: users, Owners: e.owners, Tenant: e.scope.Tenant, Namespaces: e.namespaces, AllTenants: allTenants}
-	if e.scope.Keyless { // a node of 0.20.0 rejects this field in the body, but would ignore it in the query
+	if e.scope.Keyless {
 		body.HasKey = new(false)
 	}
 	var list operator.ErasedList
@@ -158,11 +157,8 @@ func (e *EraseUser) send(ctx context.Context, r *remote.Remote, query string, us
 	}
 	err := r.Send(ctx, http.MethodPost, "/cluster/users/erase/"+query, body, response)
 	rejected, responded := errors.AsType[*remote.Rejection](err)
-	switch {
-	case responded && len(users) == 1 && rejected.Code == string(session.CodeChangeRefused):
+	if responded && len(users) == 1 && rejected.Code == string(session.CodeChangeRefused) {
 		return []operator.ErasedOrSkipped{{Code: session.CodeChangeRefused, Detail: rejected.Detail}}, nil
-	case responded && strings.Contains(rejected.Detail, `unknown member "tenant_has_key"`):
-		return nil, errors.New("the node's release is too old for --no-tenant-key: pass an upgraded node in --addr")
 	}
 	if err == nil && len(list.Users) != len(users) {
 		err = fmt.Errorf("the response has %d results for %d users", len(list.Users), len(users))

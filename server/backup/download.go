@@ -59,7 +59,7 @@ func (a Stored) Open(ctx context.Context, member, name string) (operator.Archive
 		ctx, cancel := context.WithTimeout(ctx, folderTimeout+listTimeout)
 		defer cancel()
 		part, err := peers.Ask[filePart](ctx, a.Cluster, member, peers.ArchivePart, partRequest{name, offset})
-		return part, peers.ForClient(member, err, session.ErrNotFound.With("%s does not respond: start it to read its backups", member))
+		return part, peers.ForClient(err, session.ErrNotFound.With("%s does not respond: start it to read its backups", member))
 	}}
 	var err error
 	if file.part, err = file.ask(0); err != nil {

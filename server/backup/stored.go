@@ -98,7 +98,7 @@ func (a Stored) Begin(ctx context.Context, member string) (string, error) {
 		}
 	}
 	_, err := peers.Ask[peers.Nothing](ctx, a.Cluster, member, peers.ArchiveNow, nil)
-	return member, peers.ForClient(member, err, session.ErrChangeRefused.With("%s does not respond: start it, or choose another node", member))
+	return member, peers.ForClient(err, session.ErrChangeRefused.With("%s does not respond: start it, or choose another node", member))
 }
 
 // chooseArchiver returns the member that writes an archive if the caller does not name one: this node if it has a directory,
@@ -123,5 +123,5 @@ func chooseArchiver(members []operator.ArchivingNode, own string) string {
 // Contents implements operator.StoredArchives.
 func (a Stored) Contents(ctx context.Context, member, name string) (operator.ArchiveContents, error) {
 	contents, err := peers.Ask[operator.ArchiveContents](ctx, a.Cluster, member, peers.Archive, name)
-	return contents, peers.ForClient(member, err, session.ErrNotFound.With("%s does not respond: start it to read its backups", member))
+	return contents, peers.ForClient(err, session.ErrNotFound.With("%s does not respond: start it to read its backups", member))
 }

@@ -58,7 +58,7 @@ func (l lateAudit) Approve(ctx context.Context, e session.AuditEntry) (leader st
 	for { // a sick leader's connections often break
 		if leader, ok := l.node.Leader(); ok {
 			_, err := peers.Ask[peers.Nothing](ctx, l.node, leader, peers.Approve, q)
-			if err = peers.ForClient(leader, err, silent); !errors.Is(err, session.ErrNoLeader) {
+			if err = peers.ForClient(err, silent); !errors.Is(err, session.ErrNoLeader) {
 				return leader, err
 			}
 		}
@@ -105,7 +105,7 @@ func (l lateAudit) Write(ctx context.Context, e session.AuditEntry, former strin
 				continue
 			}
 			_, err := peers.Ask[peers.Nothing](ctx, l.node, m.ID, peers.Audit, approvalOf(e))
-			if err = peers.ForClient(m.ID, err, session.ErrNoLeader); !errors.Is(err, session.ErrNoLeader) {
+			if err = peers.ForClient(err, session.ErrNoLeader); !errors.Is(err, session.ErrNoLeader) {
 				return err
 			}
 		}

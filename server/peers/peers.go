@@ -97,11 +97,8 @@ type Cluster interface {
 	Query(ctx context.Context, member, topic string, body []byte) ([]byte, error)
 }
 
-// The errors of Ask if a member has not responded. Their texts follow the member's id.
-var (
-	errSilent   = errors.New("does not respond")
-	errOutdated = errors.New("runs a release that does not support this: upgrade it")
-)
+// errSilent is the error of Ask if a member has not responded. Its text follows the member's id.
+var errSilent = errors.New("does not respond")
 
 // Ask asks a member a question and decodes the response.
 func Ask[T any](ctx context.Context, c Cluster, member string, topic Topic, question any) (response T, err error) {
@@ -115,8 +112,6 @@ func Ask[T any](ctx context.Context, c Cluster, member string, topic Topic, ques
 		return response, err
 	case errors.Is(err, cluster.ErrUnknownMember):
 		return response, session.ErrNotFound.With("the cluster has no member %q", member)
-	case errors.Is(err, cluster.ErrQueryUnknown):
-		return response, errOutdated
 	case err != nil:
 		return response, errSilent
 	}
@@ -155,13 +150,9 @@ func AskAll[T any](ctx context.Context, c Cluster, topic Topic) []Response[T] {
 	return responses
 }
 
-// ForClient returns the error of Ask for a client that has named the member. The argument "silent" is the error if the member
-// does not respond.
-func ForClient(member string, err, silent error) error {
-	switch {
-	case errors.Is(err, errOutdated):
-		return session.ErrUpgradePending.With("%s %v", member, errOutdated)
-	case errors.Is(err, errSilent):
+// ForClient returns the error of Ask for a client: silent if the member does not respond, and otherwise err.
+func ForClient(err, silent error) error {
+	if errors.Is(err, errSilent) {
 		return silent
 	}
 	return err

@@ -10,12 +10,12 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// wire is a cluster whose member n1 is a Mux. Member n2 is down, and n3 runs a release without questions.
+// wire is a cluster whose member n1 is a Mux. Member n2 is down.
 type wire struct {
 	respond func(context.Context, string, []byte) ([]byte, error)
 }
 
-func (wire) MemberIDs() []string { return []string{"n1", "n2", "n3"} }
+func (wire) MemberIDs() []string { return []string{"n1", "n2"} }
 
 func (w wire) Query(ctx context.Context, member, topic string, body []byte) ([]byte, error) {
 	switch member {
@@ -23,8 +23,6 @@ func (w wire) Query(ctx context.Context, member, topic string, body []byte) ([]b
 		return w.respond(ctx, topic, body)
 	case "n2":
 		return nil, errors.New("connection refused")
-	case "n3":
-		return nil, cluster.ErrQueryUnknown
 	}
 	return nil, cluster.ErrUnknownMember
 }
@@ -78,18 +76,17 @@ func TestAsk_ErrorsForClients(t *testing.T) {
 		{"n1", Archive, 7, silent.Code},
 		{"n1", Figures, nil, silent.Code},
 		{"n2", Archive, "a", silent.Code},
-		{"n3", Archive, "a", session.CodeUpgradePending},
 		{"n4", Archive, "a", session.CodeNotFound},
 	} {
 		_, err := Ask[int](t.Context(), newWire(), c.member, c.topic, c.question)
-		if got := ForClient(c.member, err, silent); session.CodeOf(got) != c.want {
+		if got := ForClient(err, silent); session.CodeOf(got) != c.want {
 			t.Errorf("%s, %s, %v: got %v, want %s", c.member, c.topic, c.question, got, c.want)
 		}
 	}
 }
 
 func TestAskAll_ReportsEveryMember(t *testing.T) {
-	want := []Response[[]string]{{"n1", []string{"shop"}, nil}, {"n2", nil, errSilent}, {"n3", nil, errOutdated}}
+	want := []Response[[]string]{{"n1", []string{"shop"}, nil}, {"n2", nil, errSilent}}
 	if got := AskAll[[]string](t.Context(), newWire(), Keys); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}

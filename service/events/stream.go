@@ -43,7 +43,7 @@ func (f *subscriber) Next(ctx context.Context) (session.Event, error) {
 // forHolder passes on the result of "next", unless the stream's token was replaced and has stopped working. The
 // end of the session is passed on, too.
 //
-// An open stream doesn't count as a use of the old token, but reconnecting to release 0.12.0 or older ends the session. Clients
+// An open stream doesn't count as a use of the old token. Clients
 // don't reconnect after a rotation, so a stream that began too late for that event gets one before it ends.
 func (f *subscriber) forHolder(e session.Event, err error) (session.Event, error) {
 	table := f.s.core.Background().Table()
