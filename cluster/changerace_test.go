@@ -56,11 +56,11 @@ func TestAutopilot_DoesNotPromoteRemovedNode(t *testing.T) {
 		s.add("n4")
 		s.start("n4")
 		s.eventually(10*time.Second, "n4 is a member", func() bool { return leader.node.configured("n4") })
-		must.Do(t, leader.node.membershipLock.lock(leader.node.ctx))
+		must.Do(t, leader.node.membershipLock.Acquire(leader.node.ctx, 1))
 		s.eventually(10*time.Second, "n4 is to be promoted", func() bool { return leader.node.membership.earnedVote("n4") })
 		time.Sleep(time.Second) // autopilot now waits for the lock
 		must.Do(t, leader.node.membership.carryOut(t.Context(), Change{Verb: VerbRemove, ID: "n4"}))
-		leader.node.membershipLock.unlock()
+		leader.node.membershipLock.Release(1)
 		time.Sleep(time.Second)
 		if leader.node.configured("n4") {
 			t.Error("it is a member again")
@@ -72,7 +72,7 @@ func TestChange_IsDroppedAfterTimeout(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()
 		follower := s.others(leader.id)[0]
-		must.Do(t, leader.node.membershipLock.lock(leader.node.ctx))
+		must.Do(t, leader.node.membershipLock.Acquire(leader.node.ctx, 1))
 		ctx, cancel := context.WithTimeout(leader.node.ctx, 2*time.Second)
 		defer cancel()
 		began := time.Now()
@@ -83,7 +83,7 @@ func TestChange_IsDroppedAfterTimeout(t *testing.T) {
 		dry := remove
 		dry.DryRun = true
 		s.mustChange(leader, dry) // a dry run does not wait for membershipLock
-		leader.node.membershipLock.unlock()
+		leader.node.membershipLock.Release(1)
 		// The lock is free now, but the context has ended. So the change must still be rejected.
 		if _, err := leader.node.membership.changeMemberAsLeader(ctx, remove); !errors.Is(err, ErrImpossible) {
 			t.Errorf("too late: %v", err)

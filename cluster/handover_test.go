@@ -109,10 +109,10 @@ func TestHandover_OperatorReplacesASickLeader(t *testing.T) {
 				defer users.Wait()
 				users.Go(func() { w.browse(through, 30, 4000, 20*time.Second) })
 				time.Sleep(10 * time.Second)
-				if !sick.node.Leading() || sick.node.membershipLock.lock(w.t.Context()) != nil {
+				if !sick.node.Leading() || sick.node.membershipLock.Acquire(w.t.Context(), 1) != nil {
 					w.t.Fatal("the sick node doesn't lead: this tests nothing")
 				}
-				defer sick.node.membershipLock.unlock()
+				defer sick.node.membershipLock.Release(1)
 				began := time.Now()
 				w.mustChange(sick, Change{Verb: VerbTransfer})
 				w.mustSet(w.leader(sick.id), "k", "v")

@@ -101,10 +101,10 @@ func differ(reports []report, of func(report) (group, value string)) bool {
 // sendPendingKey installs the new key of a rotation on members that were down when the
 // other members got it.
 func (kr *keyRotation) sendPendingKey(ctx context.Context) {
-	if kr.pendingKey() == "" || kr.membershipLock.lock(ctx) != nil {
+	if kr.pendingKey() == "" || kr.membershipLock.Acquire(ctx, 1) != nil {
 		return
 	}
-	defer kr.membershipLock.unlock()
+	defer kr.membershipLock.Release(1)
 	pending := kr.pendingKey() // read it again under the lock, because it may have changed
 	key, ok := kr.keyNamed(pending)
 	if !ok {

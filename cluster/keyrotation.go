@@ -164,10 +164,10 @@ const keyStepTimeout = 2 * time.Second
 // cannot create two new keys at the same time.
 func (kr *keyRotation) runKeyStep(ctx context.Context, step string, given *pki.Key) (KeyStep, error) {
 	// No node may join during a step, because it would lack the new key.
-	if err := kr.membershipLock.lock(ctx); err != nil {
+	if err := kr.membershipLock.Acquire(ctx, 1); err != nil {
 		return KeyStep{}, impossible("timed out while a change of the membership was in progress; try again")
 	}
-	defer kr.membershipLock.unlock()
+	defer kr.membershipLock.Release(1)
 	if !kr.leading() {
 		return KeyStep{}, errNotExecuted
 	}

@@ -68,10 +68,10 @@ func (ms *membership) serveJoin(ctx context.Context, from string, body []byte) (
 	if !ms.leading() {
 		return nil, errNotExecuted
 	}
-	if err := ms.membershipLock.lock(ctx); err != nil {
+	if err := ms.membershipLock.Acquire(ctx, 1); err != nil {
 		return nil, err
 	}
-	defer ms.membershipLock.unlock()
+	defer ms.membershipLock.Release(1)
 	level, store, keys := decodeKnown(body)
 	err := ms.keys.checkKeys(strings.Fields(string(keys)))
 	var joinIndex uint64

@@ -4,6 +4,8 @@ import (
 	"context"
 	"runtime"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -25,27 +27,23 @@ func Metered[T any](ctx context.Context, read func() (T, error)) (result T, err 
 // listedMachine limits concurrent list queries to GOMAXPROCS.
 type listedMachine struct {
 	*fsm.Machine
-	listing chan struct{} // holds a value for each ViewQueued that runs
+	listing *semaphore.Weighted
 }
 
 func newListedMachine(m *fsm.Machine) *listedMachine {
-	return &listedMachine{m, make(chan struct{}, runtime.GOMAXPROCS(0))}
+	return &listedMachine{m, semaphore.NewWeighted(int64(runtime.GOMAXPROCS(0)))}
 }
 
 // ViewQueued is View for one batch of a list. Only as many run at once as there are cores, because Go would make Raft and logins
 // wait behind all of the others.
 func (m *listedMachine) ViewQueued(ctx context.Context, fn func(*fsm.View) error) error {
-	select {
-	case m.listing <- struct{}{}:
-	default:
-		select {
-		case m.listing <- struct{}{}:
-		case <-ctx.Done():
+	if !m.listing.TryAcquire(1) {
+		if m.listing.Acquire(ctx, 1) != nil {
 			return session.ErrOverloaded.With("more lists are waiting than this node can read in time: try again later")
 		}
 		runtime.Gosched() // Go would run one list after the other, ahead of the goroutines that the network has woken
 	}
-	defer func() { <-m.listing }()
+	defer m.listing.Release(1)
 	return m.View(fn)
 }
 
