@@ -76,7 +76,7 @@ func (s *Server) ListAudit(c *request.Call) (err error) {
 // keyedTenants returns the tenants of the entries that have or had a key, which tells the people with one user ID apart.
 // It returns nil in a cluster without tenant keys.
 func keyedTenants(keys session.KeyLimits, entries []session.AuditEntry) []string {
-	if !keys.Any() {
+	if !keys.HasTenants() {
 		return nil
 	}
 	tenants := []string{}
