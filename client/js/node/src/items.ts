@@ -41,7 +41,8 @@ export function itemsOf(scope: Scope, namespace: string): StoreItems {
   const at = (key: string): string => `${all}${segment(key)}/`;
   return {
     async get(key, options: StoreReading = {}) {
-      const headers = options.visitor && { "Holdfast-Touch": "yes", ...clientHeaders(options.visitor) };
+      // Without a key, a node would reject these headers first, and its error wouldn't name HOLDFAST_KEY.
+      const headers = options.visitor && scope.transport.key ? { "Holdfast-Touch": "yes", ...clientHeaders(options.visitor) } : undefined;
       const answer = await scope.find(at(key), options, headers);
       return answer && Object.assign(value(answer, options.textOnly), version(answer), { ttl: Number(answer.headers.get("holdfast-ttl")) });
     },

@@ -49,6 +49,16 @@ describe("a missing key", () => {
     await expect(holdfast.events()[Symbol.asyncIterator]().next()).rejects.toMatchObject(error);
     await expect(holdfast.login("a.b.c").create()).rejects.toMatchObject({ code: "login_invalid" });
   });
+
+  test("is named by a store's read for a visitor", async () => {
+    // Like a node, which checks the headers about a visitor before it asks for a key
+    const fetch = async (_: unknown, { headers }: RequestInit = {}): Promise<Response> => {
+      const [status, code] = new Headers(headers).has("Holdfast-Client-IP") ? [400, "invalid_request"] : [401, "key_invalid"];
+      return Response.json({ code }, { status, headers: { "Content-Type": "application/problem+json" } });
+    };
+    const forVisitor = { timeout: 5000, visitor: { ip: "192.0.2.7" } };
+    await expect(new Holdfast({ fetch }).items("sess").get("a", forVisitor)).rejects.toThrow("HOLDFAST_KEY is not set");
+  });
 });
 
 test.for([
