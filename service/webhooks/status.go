@@ -38,8 +38,18 @@ type Status struct {
 // Stopped reports whether the webhook sends nothing until an operator acts.
 func (s *Status) Stopped() bool { return s.State == StateDisabled || s.State == StateNoSecret }
 
-// Shown returns the condition. A node of release 0.21.0 sends only the state.
-func (s *Status) Shown() string { return cmp.Or(s.Condition, s.State) }
+// Shown returns the condition. A node of release 0.21.0 sends only the state, whose StateOK doesn't mean that a delivery has succeeded.
+func (s *Status) Shown() string {
+	switch {
+	case s.Condition != "" || s.State != StateOK:
+		return cmp.Or(s.Condition, s.State)
+	case s.LastFailure != nil && (s.LastSuccess == nil || *s.LastFailure > *s.LastSuccess):
+		return StateLastFailed
+	case s.LastSuccess == nil:
+		return StateUntried
+	}
+	return StateOK
+}
 
 // history is all that a webhook's condition depends on.
 type history struct {

@@ -81,6 +81,11 @@ func TestStatus_Histories(t *testing.T) {
 				if !slices.Contains([]string{StateOK, StateRetrying, StateDown, StateDisabled}, s.State) {
 					t.Errorf("release 0.21.0 doesn't know the state %s", s.State)
 				}
+				old := *s
+				old.Condition = "" // as from a node of release 0.21.0, which can't tell that a first attempt is open
+				if want := strings.Replace(tt.want, StateAwaiting, StateUntried, 1); old.Shown() != want {
+					t.Errorf("without the condition, the status shows %s", old.Shown())
+				}
 				if (f.Down > 0) != (tt.want == StateDown) {
 					t.Errorf("metrics: %+v", f)
 				}
