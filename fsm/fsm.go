@@ -7,6 +7,9 @@
 // session defines what a command does to one session; this package adds keys, indexes, events, and
 // the stored outcomes that make a repeated command harmless.
 //
+// Most tests drive the machine through package service, on the in-memory log of package servicetest. The logs in testdata
+// pin the effect of every released command.
+//
 // # Invariants
 //
 //   - Readers see either all changes of a log entry or none.
