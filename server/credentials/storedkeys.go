@@ -19,7 +19,7 @@ type Log interface {
 	NoteKeys(context.Context, session.NoteKeys) error
 }
 
-// State is this node's copy of the replicated state. *machine.Machine implements it.
+// State is this node's copy of the replicated state. *fsm.Machine implements it.
 type State interface {
 	StoredKeys() *session.StoredKeys
 	KeysDecided() <-chan struct{}
