@@ -122,6 +122,11 @@ func (h *history) randomKey(r role, anyOne bool) *key {
 		func(k *key) verdict { return k.good(0) },
 		func() {
 			create := &request{op: operationNamed("createKey", 0), caller: caller{key: h.observer}, fresh: newKey(h.name("key"), r, pick(h, tenants[1:]))}
+			for _, k := range h.model.keys {
+				if k.role == noTenantService { // one that may or may not be revoked would block all further ones
+					create.sameApp = append(create.sameApp, k.name)
+				}
+			}
 			h.send(create, h.connectedNode())
 		})
 }

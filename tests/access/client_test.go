@@ -89,6 +89,7 @@ func (w *world) fill(template string, r *request) string {
 		"{logout sub}":  func() string { return logout("sub", r.login.user) },
 		"{victim}":      func() string { return keyHash(r.victim) },
 		"{new key}":     func() string { return keyJSON(r.fresh) },
+		"{same app}":    func() string { return strings.Join(append([]string{"anchor"}, r.sameApp...), ",") },
 		"{key}":         func() string { return r.caller.bearer() },
 		"{create}":      func() string { return w.createBody(r) },
 		"{impersonate}": func() string { return w.sessionBody(r, map[string]any{"user_id": r.someone(), "reason": "support"}) },

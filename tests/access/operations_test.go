@@ -18,6 +18,7 @@ type request struct {
 	target                             *session
 	login                              *login // to name in "auth" or in a logout token
 	victim, fresh                      *key
+	sameApp                            []string // the keys whose logins the fresh key may share, besides the anchor
 	flag                               bool
 	replaces                           string // the key that the target's item had
 	late                               bool   // other requests may take effect at the same time
@@ -172,7 +173,7 @@ var adminOperations = func() (all []*operation) {
 }()
 
 var otherOperations = []*operation{
-	{id: "createKey", line: "POST /cluster/keys/?same_app_as=anchor", body: "{new key}", alone: operators, ignoresToken: true, rule: createKey},
+	{id: "createKey", line: "POST /cluster/keys/?same_app_as={same app}", body: "{new key}", alone: operators, ignoresToken: true, rule: createKey},
 	{id: "revokeKey", line: "DELETE /cluster/keys/{victim}/?force=true", alone: admins, ignoresToken: true, rule: revokeKey},
 	{id: "revokeAllSessions", line: "POST /cluster/sessions/revoke-all/", body: `{"tenant_id":"{some tenant}"}`, alone: admins, ignoresToken: true, rule: logOutTenant},
 	{id: "createConsoleLink", line: "POST /login/links/", alone: operator | support, ignoresToken: true},
