@@ -476,6 +476,7 @@ func (c *upgradeCluster) checkCommands(dir string, after uint64) {
 		format.CmdTick:        true, // has no body, and is proposed only if the log happens to be silent
 		format.CmdLevel:       true, // ends the window
 		format.CmdEraseEvents: true, // only old logs have it
+		format.CmdRestoreKey:  true, // needs a cluster that has never had a session; tests/released replays it
 	}
 	for index, last := after+1, must.Get(log.LastIndex())(c.t); index <= last; index++ {
 		var entry raft.Log
