@@ -318,7 +318,7 @@ func FreeAddresses(t testing.TB, n int) []string {
 	}
 	var all []string
 	for len(all) < n {
-		tcp, err := net.Listen("tcp", host+":0")
+		tcp, err := net.Listen("tcp", ":0") // free on all addresses, because the guides' apps listen on all
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -328,7 +328,7 @@ func FreeAddresses(t testing.TB, n int) []string {
 			continue
 		}
 		defer udp.Close()
-		all = append(all, tcp.Addr().String())
+		all = append(all, fmt.Sprintf("%s:%d", host, tcp.Addr().(*net.TCPAddr).Port))
 	}
 	return all
 }
