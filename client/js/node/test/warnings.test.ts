@@ -56,7 +56,7 @@ describe("a missing key", () => {
       const [status, code] = new Headers(headers).has("Holdfast-Client-IP") ? [400, "invalid_request"] : [401, "key_invalid"];
       return Response.json({ code }, { status, headers: { "Content-Type": "application/problem+json" } });
     };
-    const forVisitor = { timeout: 5000, visitor: { ip: "192.0.2.7" } };
+    const forVisitor = { signal: AbortSignal.timeout(5000), visitor: { ip: "192.0.2.7" } };
     await expect(new Holdfast({ fetch }).items("sess").get("a", forVisitor)).rejects.toThrow("HOLDFAST_KEY is not set");
   });
 });
