@@ -20,6 +20,7 @@ var released = map[uint16]string{
 	9:  "17.3 41.2",
 	10: "8.4",
 	11: "2.5",
+	12: "42.1",
 }
 
 func TestCommandLevel_ReleasedLevelsAreFrozen(t *testing.T) {

@@ -9,4 +9,4 @@
 - ``client`` is the HTTP client, which does not depend on Django
 """
 
-__version__ = "0.21.0"
+__version__ = "0.22.0"

@@ -25,7 +25,7 @@ from .holdfast import Holdfast, Sessions
 from .models import UserSession
 from .web import Site, return_path
 
-__version__ = "0.21.0"
+__version__ = "0.22.0"
 
 __all__ = [
     "AsyncHoldfast",
